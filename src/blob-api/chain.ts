@@ -74,8 +74,9 @@ export class BlobChain {
       wanted.set(listNamespaceOf(name), {
         namespace,
         dataOf: async ({ data }) => {
+          const leftBytes = Math.max(0, budget.leftBytes)
           const joined = await joinListed(data, { ...place, budget })
-          listedBytes += joined?.length ?? 0
+          listedBytes += leftBytes - Math.max(0, budget.leftBytes)
           if (listedBytes <= listedBytesMax) return joined
           throw wrongParams('namespaces: their blobs are too large for one call; ask for at most 4 at a time')
         },

@@ -13,7 +13,8 @@ export const pieceWindowBlocks = 1_024
 /** Reassembly budget per block and namespace. Lists beyond it are ignored, because a few small messages could otherwise
  *  make every reader process gigabytes. */
 export const joinedBytesMax = 32 * 1024 * 1024
-/** Maximum size of one call's legacy blobs. A call may name 100 namespaces, whose budgets would exhaust a node's memory. */
+/** What one call may spend of its namespaces' budgets. It may name 100, which would exhaust a node's memory, or keep
+ *  the other readers waiting for minutes. */
 export const listedBytesMax = 4 * joinedBytesMax
 /** Charged to a namespace's budget for each block with pieces, in addition to their bytes. */
 const blockCostBytes = 512 * 1024

@@ -185,6 +185,24 @@ test('lists in many namespaces cannot make one call assemble gigabytes', async (
   await assert.rejects(call('blob.GetAll', 1, namespaces), /too large for one call; ask for at most 4/)
 })
 
+test('invalid lists in many namespaces cannot make one call read thousands of blocks', async (t) => {
+  const { node, call } = methodsOf(t)
+  const namespaces = ['aa', 'bb', 'cc', 'dd', 'ee'].map(blobNamespace)
+  const { ids } = await node.submitMessages([{ data: Buffer.from('a'), timestamp: 0 }], { address: '' })
+  for (const each of namespaces) {
+    const namespace = `0x${Buffer.from(each, 'base64').toString('hex')}/l`
+    const lists = Array.from({ length: 70 }, (_, timestamp) => ({
+      namespace,
+      data: listOfPieces(ids),
+      timestamp,
+    }))
+    await node.submitMessages(lists, { address: '' })
+  }
+  node.finalise()
+  assert.equal(await call('blob.GetAll', 1, namespaces.slice(1)), null)
+  await assert.rejects(call('blob.GetAll', 1, namespaces), /at most 4 at a time/)
+})
+
 test('a retried read does not hash a large blob again, despite new blocks and many small closing messages', async () => {
   const node = new FakeNode()
   const namespace = Buffer.from(rollup, 'base64')
