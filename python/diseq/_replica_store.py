@@ -233,11 +233,13 @@ class Store:
         with self._transaction(at_once=True):
             kept = self._row(f'{columns} WHERE time >= ? ORDER BY number LIMIT 1', before_ms)
             number, height = kept or self._row(f'{columns} ORDER BY number DESC LIMIT 1') or (0, 0)
-            # The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
-            if not self._row(f'{columns} WHERE number < ? LIMIT 1', number):
+            # Only the blocks up to the last deleted outcome are known to precede that time.
+            if not (last := self._row(f'{columns} WHERE number = ?', number - 1)):
                 return
             ids = 'SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?'
-            self._row(f'DELETE FROM diseq_requests WHERE expires_at < ? OR id IN ({ids})', height, number)
+            self._row(
+                f'DELETE FROM diseq_requests WHERE expires_at < ? OR id IN ({ids})', min(last[1] + 1, height), number
+            )
             self._row('DELETE FROM diseq_outcomes WHERE number < ?', number)
 
     def _change_subject(self, subject: str | list[str], first: int) -> None:

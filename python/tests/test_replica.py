@@ -404,6 +404,19 @@ class Replicas(unittest.TestCase):
         self.assertEqual(submit(replica, 'g', 'pending'), 6)
         wait_for(lambda: whole.status == replica.status)
 
+    def test_pruning_keeps_a_key_that_expired_after_its_date_in_a_quiet_application(self) -> None:
+        log = Log('a')
+        replica = self.start(log)
+        replica.caught_up()
+        log.error = diseq.UnavailableError('down', code='unreachable')
+        self.assert_fails('unreachable', submit, replica, 'b', 'first')
+        for _ in range(4):
+            log.add()
+        log.add(Message(b'b', 'app'))
+        wait_for(lambda: replica.status.height == 6)
+        replica.prune(at(1.5))
+        self.assert_fails('expired', submit, replica, 'b', 'first')
+
     def returning(self, number: int | None, later: str, first: int = 1, pruned_to: int = 0) -> diseq.Replica:
         """A member has sent `paid`, which is in block 2, and `lost`. It takes its requests to another's database."""
         log, old, db = Log('a'), self.open(':memory:'), self.open(':memory:', isolation_level=None)

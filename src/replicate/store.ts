@@ -250,14 +250,15 @@ export class Store {
         this.#sql.row(`${columns} WHERE time >= ? ORDER BY number LIMIT 1`, beforeMs) ??
         this.#sql.row(`${columns} ORDER BY number DESC LIMIT 1`)
       const [number, height] = [Number(kept?.number ?? 0), Number(kept?.height ?? 0)]
-      // The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
-      if (this.#sql.row(`${columns} WHERE number < ?`, number) === undefined) return
+      // Only the blocks up to the last deleted outcome are known to precede that time.
+      const last = this.#sql.row(`${columns} WHERE number = ?`, number - 1)
+      if (last === undefined) return
       this.#sql
         .prepared(
           `DELETE FROM diseq_requests WHERE expires_at < ? OR id IN
            (SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?)`,
         )
-        .run(height, number)
+        .run(Math.min(Number(last.height) + 1, height), number)
       this.#sql.prepared('DELETE FROM diseq_outcomes WHERE number < ?').run(number)
     }, 'at-once')
   }

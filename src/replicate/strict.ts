@@ -70,7 +70,11 @@ export function withoutNul(entry: Entry): Entry {
   if (!entry.content.includes(0) && !entry.namespace.includes('\0')) return entry
   const replaced = (text: string) => text.replaceAll('\0', '\ufffd')
   const copy = { ...entry, namespace: replaced(entry.namespace), text: replaced(entry.text) }
-  return Object.defineProperty(copy, 'json', { value: entry.json, writable: true, configurable: true })
+  return Object.defineProperty(copy, 'json', {
+    get: () => entry.json,
+    set: (value: unknown) => Reflect.set(entry, 'json', value),
+    configurable: true,
+  })
 }
 
 function refusal(why: string): ReplicaError {

@@ -384,6 +384,19 @@ test('pruning keeps the digest and pending requests, and never turns an outcome 
   assert.deepEqual(replica.status, whole.replica.status)
 })
 
+test('pruning keeps a key that expired after its date, in a quiet application', async (t) => {
+  const log = logOf('a')
+  const { replica, submit, atTip } = start(t, log)
+  await atTip()
+  log.onSend = () => Promise.reject(new ClientError('unreachable', 'down', { node: 'node' }))
+  await assert.rejects(submit('b', 'first'), { code: 'unreachable' })
+  for (const _ of 'cdef') log.add()
+  log.add('b')
+  await atTip()
+  await replica.prune(new Date(1_500))
+  await assert.rejects(submit('b', 'first'), { code: 'expired' })
+})
+
 /** A member has sent `paid`, which is in block 2, and `lost`. It returns with its requests to another's database. */
 async function returning(t: TestContext, number: number | null, laterBlocks: string, options?: Options) {
   const [log, file] = [logOf('a'), aFile(t)]

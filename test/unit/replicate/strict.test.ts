@@ -103,6 +103,12 @@ test('a strict replica takes LIKE in an index, and resets its case sensitivity',
   assert.equal(await run(sensitive, { apply }), 1)
 })
 
+test('a message with NUL in its namespace is parsed at each access, as any other is', () => {
+  const entry = { content: new Uint8Array(), namespace: 'a\0', text: '' }
+  const copy = withoutNul(Object.defineProperty(entry, 'json', { get: () => [1, 2] }))
+  assert.deepEqual([copy.json.pop(), copy.json.length], [2, 2])
+})
+
 test('a strict replica warns of named parameters that it does not convert', async (t) => {
   const warn = t.mock.method(console, 'warn', () => undefined)
   class Payment {
