@@ -3,7 +3,7 @@ import type { Plan, Step } from './steps.ts'
 import type { Server } from './survey.ts'
 import { ServiceError } from './system.ts'
 import { requireNoneCancelled } from './unit-sources.ts'
-import { type Directive, directivesOf, textOfDirectives } from './unit-syntax.ts'
+import { type Directive, directivesOf, textOfDirectives, variablesOfUnit } from './unit-syntax.ts'
 
 /** Lines that earlier releases shipped, and this one does not. */
 const retiredLines = [
@@ -22,6 +22,11 @@ export const generatedNotice =
   '# Written by "diseq service install". To override a setting, use "systemctl edit".\n'
 
 const lineOf = ({ key, value }: Directive) => `${key}=${value}`
+
+function setsSame(a: Directive, b: Directive): boolean {
+  if (a === b || a.key !== 'Environment' || b.key !== 'Environment') return a.key === b.key
+  return Object.keys(variablesOfUnit([a])).some((name) => name in variablesOfUnit([b]))
+}
 
 /** The lines of an installed unit that no release has shipped. */
 export function editsOf(installed: readonly Directive[], shipped = ''): Directive[] {
@@ -91,9 +96,9 @@ export class PlanBuilder implements Plan {
           const [first] = own
           if (first === undefined) return own
           const isSameKey = ({ key }: Directive) => key === first.key
-          // The last environment file wins, so a shipped one that followed the operator's must follow it again.
-          if (first.key === 'EnvironmentFile') return old.slice(old.indexOf(first)).filter(isSameKey)
-          return additiveKeys.includes(first.key) ? [{ ...first, value: '' }, ...old.filter(isSameKey)] : own
+          if (additiveKeys.includes(first.key)) return [{ ...first, value: '' }, ...old.filter(isSameKey)]
+          // The last line wins, so a shipped one that overrode the operator's must follow it again.
+          return old.filter((line, at) => own.some((edit) => old.indexOf(edit) <= at && setsSame(line, edit)))
         },
       )
       adopted ??= `# Your own lines of ${name}, which "diseq service install" has replaced.\n`

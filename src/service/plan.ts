@@ -34,6 +34,11 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
       `${home}: its node is running outside systemd; stop it, or leave it there with --no-node`,
     )
 
+  if (hasNode && server.otherDatabase !== undefined)
+    throw new ServiceError(
+      `the service is running on ${server.otherDatabase}, which is not the database of ${home}; name the right home only as DISEQ_HOME in "systemctl cat diseq", and stop the service if it is to change`,
+    )
+
   const [dangling] = server.danglingFiles
   if (dangling !== undefined)
     throw new ServiceError(`${dangling}: the symlink's target does not exist; mount its disk`)
@@ -62,7 +67,7 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
     builder.run('systemctl', 'enable', units.timer, units.changes)
     builder.run('systemctl', 'restart', units.timer, units.changes)
   }
-  if (backups === 'untested') builder.steps.push({ kind: 'back-up' })
+  if (backups === 'untested') builder.steps.push({ kind: 'back-up', home })
   // The settings are compared last, because a difference can fail the command, which would skip any later step.
   if (hasNode) builder.steps.push({ kind: 'compare-settings', home, accountsFile, isJustStarted: isStarting })
   return { steps: builder.steps, notes: builder.notes }
@@ -105,7 +110,7 @@ export function planUninstall({ layout, files, variables }: Installed, shipped: 
       `The home, ${layout.settings}, the backups, the user and Prometheus stay as they are.`,
       ...((variables.DISEQ_HOME ?? layout.home) === layout.home
         ? []
-        : [`A new installation needs --home ${variables.DISEQ_HOME}, or it takes ${layout.home}.`]),
+        : [`To install the same home again, pass --home ${variables.DISEQ_HOME}.`]),
     ],
   }
 }

@@ -3,15 +3,17 @@ import { randomBytes } from 'node:crypto'
 import { chmodSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { lastBackupPath, writeLastBackup } from '../home/backup/last-backup.ts'
+import { lastBackupPath, readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { unappliedOptions } from '../home/running-settings.ts'
 import { readTextFile } from '../home/text.ts'
+import { asOwner } from '../storage/identity.ts'
 import { exists, freeName, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
 import { asHomeOwner } from './owners.ts'
 import { type Password, Repository, withoutPassword } from './restic.ts'
+import { mainProcessOf, otherDatabaseOf } from './running-node.ts'
 import { surveyInstalled } from './survey.ts'
 import { outputOf, reportingWait, ServiceError, type System, type Variables } from './system.ts'
 
@@ -35,7 +37,7 @@ export type Step =
       readonly isJustStarted: boolean
     }
   | { readonly kind: 'expect-backups'; readonly home: string }
-  | { readonly kind: 'back-up' }
+  | { readonly kind: 'back-up'; readonly home: string }
 
 export interface Plan {
   readonly steps: readonly Step[]
@@ -100,19 +102,29 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
     case 'repository':
       return new Repository({ ...step, system, note }).openOrCreate()
     case 'await-node':
-      return reportingWait(awaitNode(step.home, system), () => `the node (${logOf(units.node)})`, note)
+      return reportingWait(awaitNode(step.home, system, note), () => `the node (${logOf(units.node)})`, note)
     case 'compare-settings':
       return compareSettings(step, system, note)
     case 'expect-backups':
       return writeLastBackup(step.home, { time: Date.now(), hasSucceeded: false })
-    case 'back-up': {
-      // `restart`, not `start`: the earlier steps may have triggered a backup that is still running with outdated
-      // variables or an outdated password.
-      const job = system.run(['systemctl', 'restart', units.backup])
-      if ((await reportingWait(job, () => `the backup (${logOf(units.backup)})`, note)).code !== 0)
-        throw await failureOf(units.backup, 'the backup failed', system)
-    }
+    case 'back-up':
+      return backUp(step.home, system, note)
   }
+}
+
+/** The job's exit code is no evidence, because a drop-in can give it another home. @throws ServiceError */
+async function backUp(home: string, system: System, note: Note): Promise<void> {
+  const startedMs = Date.now()
+  // `restart`, not `start`: the earlier steps may have triggered a backup that is still running with outdated
+  // variables or an outdated password.
+  const job = system.run(['systemctl', 'restart', units.backup])
+  if ((await reportingWait(job, () => `the backup (${logOf(units.backup)})`, note)).code !== 0)
+    throw await failureOf(units.backup, 'the backup failed', system)
+  const last = await asHomeOwner(home, [], () => asOwner(home, readLastBackup))
+  if (last?.hasSucceeded !== true || last.time < startedMs)
+    throw new ServiceError(
+      `the job has recorded no backup of ${home}; look for another DISEQ_HOME or command in "systemctl cat diseq-backup" and in its environment files`,
+    )
 }
 
 async function run(command: readonly string[], system: System, note: Note): Promise<void> {
@@ -140,17 +152,25 @@ function remove(path: string): void {
 
 /** Waits until the node has written its process id file. `systemctl restart` is no evidence, because it reports success
  *  as soon as the program has been executed. */
-async function awaitNode(home: string, system: System): Promise<void> {
+async function awaitNode(home: string, system: System, note: Note): Promise<void> {
   const { processId } = homePaths(home)
   for (
     const deadline = performance.now() + startTimeoutMs;
     performance.now() < deadline;
     await pause(pollMs)
   ) {
-    const { out } = await system.run(['systemctl', 'show', '--property=MainPID', '--value', units.node])
-    if (Number(out) === 0) throw await failureOf(units.node, 'the node did not start', system)
+    const main = await mainProcessOf(system)
+    if (main === 0) throw await failureOf(units.node, 'the node did not start', system)
+    const other = otherDatabaseOf(system, main, home)
+    if (other !== undefined) {
+      // An old copy of a home would sign its heights again.
+      await run(['systemctl', 'stop', units.node], system, note)
+      throw new ServiceError(
+        `the node was stopped, because it opened ${other} instead of the database of ${home}; look for another home in "systemctl cat diseq" and in its environment files`,
+      )
+    }
     const written = await asHomeOwner(home, [], () => ifThere(() => readTextFile(processId)))
-    if (Number(written) === Number(out)) return
+    if (Number(written) === main) return
   }
 }
 

@@ -23,9 +23,17 @@ import {
   type Store,
   storesOf,
 } from './owners.ts'
+import { mainProcessOf, otherDatabaseOf } from './running-node.ts'
 import { findIn, type System, systemdPath } from './system.ts'
 import { sourcesOf, type UnitSources } from './unit-sources.ts'
-import { type Directive, directivesOf, homeFlagOf, listOf, unitWord, variablesOfUnit } from './unit-syntax.ts'
+import {
+  type Directive,
+  directivesOf,
+  listOf,
+  unitWord,
+  variablesOfFlags,
+  variablesOfUnit,
+} from './unit-syntax.ts'
 
 export interface Access {
   readonly path: string
@@ -43,8 +51,8 @@ export interface Installed {
   readonly environmentFiles: readonly string[]
   /** Whether the node reads diseq.env only once the installation has replaced its hand-written unit. */
   readonly gainsNodeVariables: boolean
-  /** The environment variables that the node's unit, its drop-ins and its environment files set. DISEQ_HOME is that of
-   *  the command's `--home`, which overrides it. */
+  /** The environment variables that the node's unit, its drop-ins and its environment files set. The command's
+   *  `--home` and `--accounts-file` override theirs. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
 }
@@ -99,6 +107,8 @@ export interface Server extends Installed {
   readonly access: readonly Access[]
   /** `outdated`: it has run since before its program or its units changed. `elsewhere`: systemd does not run it. */
   readonly node: 'stopped' | 'running' | 'outdated' | 'elsewhere'
+  /** The database of another home, if the service's node is running on that. */
+  readonly otherDatabase: string | undefined
   readonly lastBackup: LastBackup | undefined
 }
 
@@ -143,7 +153,6 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const files = new Map(
     paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
   )
-  const home = homeFlagOf(directives)
   const ofFiles = inEffect.map((path) => variablesIn(files.get(path)))
   return {
     layout,
@@ -152,7 +161,7 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     gainsNodeVariables:
       !inEffect.includes(nodeVariables) &&
       !directives.some(({ key, value }) => key === 'EnvironmentFile' && value === ''),
-    variables: Object.assign(variablesOfUnit(directives), ...ofFiles, home && { DISEQ_HOME: home }),
+    variables: Object.assign(variablesOfUnit(directives), ...ofFiles, variablesOfFlags(directives)),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
 }
@@ -236,6 +245,7 @@ export async function survey(system: System, home: string, userName: string): Pr
       layout.unit(units.node),
       layout.generated(units.node),
     ]),
+    otherDatabase: otherDatabaseOf(system, await mainProcessOf(system), home),
     lastBackup,
   }
 }
@@ -283,8 +293,7 @@ function programHere(): Server['program'] {
 async function nodeState(system: System, home: string, files: readonly string[]): Promise<Server['node']> {
   const { processId, database } = homePaths(home)
   const startedMs = statsOf(processId)?.mtimeMs
-  const { out } = await system.run(['systemctl', 'show', '--property=MainPID', '--value', units.node])
-  if (Number(out) > 0)
+  if ((await mainProcessOf(system)) > 0)
     return files.some((path) => (statsOf(path)?.ctimeMs ?? 0) > (startedMs ?? Infinity))
       ? 'outdated'
       : 'running'

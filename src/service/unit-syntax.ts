@@ -47,11 +47,16 @@ export function variablesOfUnit(directives: readonly Directive[]): Record<string
   )
 }
 
-/** The absolute path that a unit's command passes as `--home`. */
-export function homeFlagOf(directives: readonly Directive[]): string | undefined {
+/** The absolute paths that a unit's command passes as `--home` and `--accounts-file`, by their variables' names. */
+export function variablesOfFlags(directives: readonly Directive[]): Record<string, string> {
   const command = listOf(directives, 'ExecStart').at(-1) ?? ''
-  const [, quoted, plain] = /\s--home(?:=|\s+)(?:["'](\/[^"']*)["']|(\/[^\s"']*))/.exec(command) ?? []
-  return quoted ?? plain
+  const flags = command.matchAll(/\s--(home|accounts-file)(?:=|\s+)(?:["'](\/[^"']*)["']|(\/[^\s"']*))/g)
+  return Object.fromEntries(
+    Array.from(flags, ([, flag, quoted, plain = '']) => [
+      flag === 'home' ? 'DISEQ_HOME' : 'DISEQ_ACCOUNTS_FILE',
+      quoted ?? plain,
+    ]),
+  )
 }
 
 /** A path for a directive that takes exactly one. @throws ServiceError */

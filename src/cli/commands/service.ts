@@ -179,7 +179,7 @@ function homeOf({ home }: Options, { layout, variables }: Installed): string {
   if (installed === undefined || !isHome(installed) || !isHome(home)) return resolve(home)
   if (realpathSync(installed) === realpathSync(home)) return resolve(installed)
   throw new UsageError(
-    `the service already runs ${installed}, not ${home}; to replace it, run "diseq service uninstall" first`,
+    `the service already runs ${installed}, not ${home}; to replace it, run "diseq service uninstall" first, and remove that home from any drop-in or environment file`,
   )
 }
 
@@ -219,11 +219,14 @@ async function carryOut(
       if (!dryRun) await takeStep(step, system, terminal.note)
       else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
     }
-    if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
-  } finally {
-    // A repeat after a failure no longer sees what the finished steps have replaced, so it would lack their notes.
-    for (const note of notes) terminal.note(note)
+  } catch (error) {
+    // A repeat no longer sees what the finished steps have replaced, so it would lack their notes.
+    if (notes.length > 0)
+      terminal.note(['Once the command succeeds, these notes apply:', ...notes].join('\n  '))
+    throw error
   }
+  if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
+  for (const note of notes) terminal.note(note)
 }
 
 async function restoreFrom(options: RestoreOptions, context: Context, system: System): Promise<void> {

@@ -19,6 +19,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
+import { writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { loadSettings } from '../../../src/home/config.ts'
 import { writeRunningSettings } from '../../../src/home/running-settings.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
@@ -37,6 +38,7 @@ function aServer(t: TestContext) {
     env: {},
     users: '',
     fragment: '',
+    isBackingUp: true,
     printed: [] as string[],
   }
   const system: System = {
@@ -49,6 +51,8 @@ function aServer(t: TestContext) {
       if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
       if (line.endsWith('FragmentPath --value diseq.service'))
         return { code: 0, out: state.fragment, err: '' }
+      if (line === 'systemctl restart diseq-backup.service' && state.isBackingUp)
+        writeLastBackup(home, { time: Date.now(), hasSucceeded: true })
       const processId = join(home, 'node.pid')
       if (line === 'systemctl restart diseq.service' && state.canStart) {
         const env = { DISEQ_LOG_FORMAT: 'json', DISEQ_KEEP_GUARDS: 'on', ...state.env }
@@ -160,7 +164,31 @@ test("the home is that of the unit's --home, and an uninstallation names it", as
   const unit = `[Service]\nEnvironment=DISEQ_HOME=/old\nExecStart=/usr/bin/env diseq start --home "${home}"\n`
   writeFileSync(layout.unit('diseq.service'), unit)
   assert((await service('install')).includes(`diseq status --home`))
-  assert((await service('uninstall')).includes(`needs --home ${home},`))
+  assert((await service('uninstall')).includes(`pass --home ${home}.`))
+})
+
+test('a job that records no backup of this home fails the installation', async (t) => {
+  const { home, service, state } = aServer(t)
+  state.isBackingUp = false
+  await assert.rejects(service('install', '--home', home, ...withBackups), /has recorded no backup of/)
+})
+
+test("a node on another home's database is refused before an installation, and stopped after one", async (t) => {
+  const { root, home, service, state } = aServer(t)
+  const [own, other, descriptor] = [
+    join(home, 'database'),
+    join(root, 'old/database'),
+    join(root, 'proc/7/fd/20'),
+  ]
+  for (const path of [own, other, join(descriptor, '..')]) mkdirSync(path, { recursive: true })
+  for (const path of [own, other]) writeFileSync(join(path, 'LOCK'), '')
+  symlinkSync(join(other, 'LOCK'), descriptor)
+  await assert.rejects(service('install', '--home', home), /the node was stopped, because it opened \S+old/)
+  assert.equal(state.commands.at(-1), 'systemctl stop diseq.service')
+  await assert.rejects(service('install', '--home', home), /the service is running on \S+old/)
+  rmSync(descriptor)
+  symlinkSync(join(own, 'LOCK'), descriptor)
+  assert.match(await service('install', '--home', home), /^Installed/m)
 })
 
 test('diseq.env is checked whatever unit exists', async (t) => {

@@ -37,7 +37,13 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
-  ...{ danglingFiles: [], variablesOnVolume: undefined, gainsNodeVariables: false, unitSources: new Map() },
+  ...{
+    danglingFiles: [],
+    variablesOnVolume: undefined,
+    gainsNodeVariables: false,
+    otherDatabase: undefined,
+    unitSources: new Map(),
+  },
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
@@ -329,6 +335,14 @@ describe('the plan of an installation', () => {
         () => plan({ prometheusPackage: { ...fresh.prometheusPackage, unit } }, { monitorToken: 'token' }),
         /does not set ARGS/,
       )
+  })
+
+  it('brings no line into effect that a shipped one overrode', () => {
+    const unit = shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=DISEQ_HOME=/srv/old')
+    assert.match(
+      filesOf(plan(withFiles({ [nodeUnit]: unit ?? '' }))).get(layout.adopted('diseq.service')) ?? '',
+      /]\nEnvironment=DISEQ_HOME=\/srv\/old\nEnvironment=DISEQ_HOME=\/var\/lib\/diseq\n$/,
+    )
   })
 
   it('keeps every trigger of an edited timer', () => {
