@@ -79,6 +79,9 @@ export class KeptLists {
   /** Whether a list is worth storing because it is the successor of an end or has new content, assuming that its
    *  signatures are valid. */
   wants(offered: SignedList): boolean {
+    // A former quorum could otherwise make a new list with each new address, and `ends` would stall the node.
+    const cancelled = offered.attesters.filter(({ validator }) => this.#isCancelled(validator))
+    if (powerOfAttesters(cancelled) >= offered.threshold) return false
     const same = this.#same(offered)
     const list = joined(offered, same)
     if (list.attestations.length === same?.attestations.length) return false

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AddressBinding, SignedList } from '../../../../src/codec/index.ts'
+import { KeptLists } from '../../../../src/replica/attesting/kept-lists.ts'
 import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
 import { there } from '../../../support/proven-chain.ts'
 
@@ -163,6 +164,18 @@ test('a change is finished after all nodes were killed at any moment of it', asy
       [['0', '1'], '01', undefined],
     )
   }
+})
+
+test('a founder cannot make a node store a list for each new address', () => {
+  const listOf = (byte) => {
+    const binding = { validator: 0, address: new Uint8Array(20).fill(byte) }
+    return { height: 1, threshold: 1, attesters: [{ ...binding, power: 1 }], attestations: [binding] }
+  }
+  const kept = new KeptLists([], () => kept.all.length > 0)
+  assert.deepEqual(
+    [1, 2, 3].map((byte) => kept.add(listOf(byte))),
+    [true, false, false],
+  )
 })
 
 test('new contracts can begin after a set went without signing, and old ones follow if it comes back', async () => {
