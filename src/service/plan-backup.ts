@@ -4,13 +4,13 @@ import { accountsPathOf } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
-import { generatedNotice, type PlanBuilder } from './plan-builder.ts'
+import { editsOf, generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import { execLines, isHidden } from './plan-node.ts'
 import type { Password } from './restic.ts'
 import { watchedFiles } from './scheduled-backup.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
-import { directivesOf, unitPath, unitWord } from './unit-syntax.ts'
+import { directivesOf, unitPath, unitWord, variablesOfUnit } from './unit-syntax.ts'
 
 export interface BackupOptions {
   /** The restic repository. Defaults to the one in the backup's environment file. */
@@ -47,11 +47,13 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
       ? identified
       : withVariable(identified, 'RESTIC_REPOSITORY', options.repository)
   const variables = variablesIn(text)
-  requireSameAccounts(server, variables)
+  const overrides = { ...overridesOf(server), ...variables }
+  requireSameAccounts(server, overrides.DISEQ_ACCOUNTS_FILE)
   const isChanged = [planRepository(builder, variables, options)]
-  // From now on the node raises its alarm if the job never runs. Another repository's record is dropped before the
-  // address is written, because a repeated installation no longer sees the change.
-  if (lastBackup === undefined || variables.RESTIC_REPOSITORY !== old.RESTIC_REPOSITORY)
+  // From now on the node raises its alarm if the job never runs. The record of another repository or home is dropped
+  // before the job's files are written, because a repeated installation no longer sees the change.
+  const jobHome = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup)))).DISEQ_HOME
+  if (lastBackup === undefined || variables.RESTIC_REPOSITORY !== old.RESTIC_REPOSITORY || jobHome !== home)
     builder.steps.push({ kind: 'expect-backups', home })
   isChanged.push(builder.write(layout.backupVariables, text, { isSecret: true }))
 
@@ -65,15 +67,25 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
   const isProven = (lastBackup?.checkedPart ?? 0) > 0 && lastBackup?.failure === undefined
-  return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
+  // Another path may lead to the same home, which only a backup can show.
+  const isSameHome = (overrides.DISEQ_HOME ?? home) === home
+  return isProven && isSameHome && !isChanged.includes(true) ? 'unchanged' : 'untested'
 }
 
-/** The job's environment files override the accounts file that its drop-in passes on. @throws ServiceError */
-function requireSameAccounts(
-  { layout, files, home, accountsFile }: Server,
-  ofBackup: Record<string, string>,
-): void {
-  const ofJob = { ...variablesIn(files.get(layout.nodeVariables)), ...ofBackup }.DISEQ_ACCOUNTS_FILE
+/** The variables that the operator gives the job outside backup.env. They override those of its generated drop-in. */
+function overridesOf({ layout, files, shipped, unitSources }: Server): Record<string, string> {
+  const edits = editsOf(
+    directivesOf(files.get(layout.unit(units.backup))),
+    shipped[`systemd/${units.backup}`],
+  )
+  const dropIns = [...(unitSources.get(units.backup)?.dropIns ?? [])].flatMap(([path, text]) =>
+    path === layout.generated(units.backup) ? [] : directivesOf(text),
+  )
+  return { ...variablesOfUnit([...edits, ...dropIns]), ...variablesIn(files.get(layout.nodeVariables)) }
+}
+
+/** @throws ServiceError */
+function requireSameAccounts({ layout, home, accountsFile }: Server, ofJob: string | undefined): void {
   if (ofJob && accountsPathOf(home, { accountsFile: ofJob }) !== accountsFile)
     throw new ServiceError(
       `the backups would hold ${ofJob}, but the node reads ${accountsFile}; set DISEQ_ACCOUNTS_FILE to the right file, only in ${layout.nodeVariables}, and repeat this command`,

@@ -2,7 +2,7 @@
 import type { Plan, Step } from './steps.ts'
 import type { Server } from './survey.ts'
 import { ServiceError } from './system.ts'
-import { requireNoneCancelled } from './unit-sources.ts'
+import { overriddenName, requireNoneCancelled } from './unit-sources.ts'
 import { type Directive, directivesOf, textOfDirectives, variablesOfUnit } from './unit-syntax.ts'
 
 /** Lines that earlier releases shipped, and this one does not. */
@@ -25,7 +25,8 @@ const lineOf = ({ key, value }: Directive) => `${key}=${value}`
 
 function setsSame(a: Directive, b: Directive): boolean {
   if (a === b || a.key !== 'Environment' || b.key !== 'Environment') return a.key === b.key
-  return Object.keys(variablesOfUnit([a])).some((name) => name in variablesOfUnit([b]))
+  // An empty line resets every variable.
+  return b.value === '' || Object.keys(variablesOfUnit([a])).some((name) => name in variablesOfUnit([b]))
 }
 
 /** The lines of an installed unit that no release has shipped. */
@@ -90,6 +91,13 @@ export class PlanBuilder implements Plan {
       throw new ServiceError(
         `${layout.unit(name)}: its commands were edited, and cannot be carried over; move the file away, and add your changes again with "systemctl edit"`,
       )
+    for (const path of [layout.generated(name), layout.adopted(name)]) {
+      const overridden = overriddenName(edits, files.get(path) ?? '')
+      if (overridden !== undefined)
+        throw new ServiceError(
+          `${layout.unit(name)}: its ${overridden} has no effect, because ${path} overrides it; remove that line, or move it to a drop-in with "systemctl edit", and repeat this command`,
+        )
+    }
     if (edits.length > 0) {
       const moved = [...Map.groupBy(edits, ({ section, key }) => `${section} ${key}`).values()].flatMap(
         (own) => {
@@ -101,18 +109,18 @@ export class PlanBuilder implements Plan {
           return old.filter((line, at) => own.some((edit) => old.indexOf(edit) <= at && setsSame(line, edit)))
         },
       )
-      adopted ??= `# Your own lines of ${name}, which "diseq service install" has replaced.\n`
       // An empty `OnCalendar=` also resets a timer's other triggers, so it comes first.
       const isReset = ({ key, value }: Directive) => key === 'OnCalendar' && value === ''
-      adopted += textOfDirectives([...moved.filter(isReset), ...moved.filter((each) => !isReset(each))])
+      const lines = textOfDirectives([...moved.filter(isReset), ...moved.filter((each) => !isReset(each))])
+      adopted = `${adopted ?? `# Your own lines of ${name}, which "diseq service install" has replaced.\n`}${lines}`
       this.write(layout.adopted(name), adopted)
       this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
     }
-    // The operator's variables and environment files do not replace the shipped ones, as other lines do.
-    const isReplaced = (key: string) =>
-      !key.startsWith('Environment') && edits.some((each) => each.key === key)
+    // The operator's environment files do not replace the shipped one, as other lines do.
+    const isReplaced = (line: Directive) =>
+      line.key !== 'EnvironmentFile' && edits.some((each) => setsSame(line, each))
     const added = directivesOf(text).filter(
-      (line) => line.key !== 'ExecStart' && !isReplaced(line.key) && !old.map(lineOf).includes(lineOf(line)),
+      (line) => line.key !== 'ExecStart' && !isReplaced(line) && !old.map(lineOf).includes(lineOf(line)),
     )
     if (old.length > 0 && added.length > 0)
       this.notes.push(

@@ -57,10 +57,8 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
   const isStarting = isChanged || server.node !== 'running'
   if (hasNode) {
     builder.run('systemctl', 'enable', units.node, units.clock)
-    if (isStarting) {
-      builder.run('systemctl', 'restart', units.node)
-      builder.steps.push({ kind: 'await-node', home })
-    }
+    if (isStarting) builder.run('systemctl', 'restart', units.node)
+    builder.steps.push({ kind: 'await-node', home })
   }
   planMonitoring(builder, options.monitorToken)
   if (backups !== 'none') {

@@ -13,7 +13,7 @@ import { units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
 import { asHomeOwner } from './owners.ts'
 import { type Password, Repository, withoutPassword } from './restic.ts'
-import { mainProcessOf, otherDatabaseOf } from './running-node.ts'
+import { hasDatabaseOpen, isOfService, mainProcessOf, otherDatabaseOf } from './running-node.ts'
 import { surveyInstalled } from './survey.ts'
 import { outputOf, reportingWait, ServiceError, type System, type Variables } from './system.ts'
 
@@ -47,8 +47,8 @@ export interface Plan {
 
 type Note = (text: string) => void
 
-/** How long to wait for the node to start. The step succeeds after this time too, because a migration of the database
- *  can take longer. */
+/** How long to wait for the node to start. After this time it is enough that it has the database open, because a
+ *  migration can take longer. */
 const startTimeoutMs = 60_000
 const pollMs = 200
 
@@ -163,15 +163,19 @@ async function awaitNode(home: string, system: System, note: Note): Promise<void
     if (main === 0) throw await failureOf(units.node, 'the node did not start', system)
     const other = otherDatabaseOf(system, main, home)
     if (other !== undefined) {
-      // An old copy of a home would sign its heights again.
-      await run(['systemctl', 'stop', units.node], system, note)
+      // An old copy of a home would sign its heights again, also after a reboot.
+      await run(['systemctl', 'disable', '--now', units.node], system, note)
       throw new ServiceError(
-        `the node was stopped, because it opened ${other} instead of the database of ${home}; look for another home in "systemctl cat diseq" and in its environment files`,
+        `the node was stopped and disabled, because it opened ${other} instead of the database of ${home}; look for another home in "systemctl cat diseq" and in its environment files`,
       )
     }
     const written = await asHomeOwner(home, [], () => ifThere(() => readTextFile(processId)))
-    if (Number(written) === main) return
+    if (isOfService(system, main, Number(written))) return
   }
+  if (!hasDatabaseOpen(system, await mainProcessOf(system), home))
+    throw new ServiceError(
+      `the service has not opened the database of ${home} within a minute; if "systemctl cat diseq" or its environment files name another home, run "systemctl disable --now diseq" and correct that (${logOf(units.node)})`,
+    )
 }
 
 /** Compares the running node's settings with those that its files give, to detect a unit that systemd reads differently

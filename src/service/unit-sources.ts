@@ -55,13 +55,18 @@ export function requireNoneCancelled(
   for (const [ours, ourText] of planned)
     for (const [path, text] of dropIns) {
       if (planned.has(path) || basename(path) > basename(ours)) continue
-      const later = settingsOf(directivesOf(ourText))
-      for (const [name, value] of settingsOf(directivesOf(text)))
-        if (later.has(name) && later.get(name) !== value)
-          throw new ServiceError(
-            `${path}: its ${name} would be overridden by ${basename(ours)}; give it a name that sorts later, such as 50-local.conf, and repeat this command`,
-          )
+      const name = overriddenName(directivesOf(text), ourText)
+      if (name !== undefined)
+        throw new ServiceError(
+          `${path}: its ${name} would be overridden by ${basename(ours)}; give it a name that sorts later, such as 50-local.conf, and repeat this command`,
+        )
     }
+}
+
+/** The first of these directives or their variables to which a later drop-in gives another value. */
+export function overriddenName(directives: readonly Directive[], laterText: string): string | undefined {
+  const later = settingsOf(directivesOf(laterText))
+  return [...settingsOf(directives)].find(([name, value]) => (later.get(name) ?? value) !== value)?.[0]
 }
 
 /** The values of each directive, and the value of each variable. */

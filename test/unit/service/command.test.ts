@@ -183,8 +183,11 @@ test("a node on another home's database is refused before an installation, and s
   for (const path of [own, other, join(descriptor, '..')]) mkdirSync(path, { recursive: true })
   for (const path of [own, other]) writeFileSync(join(path, 'LOCK'), '')
   symlinkSync(join(other, 'LOCK'), descriptor)
-  await assert.rejects(service('install', '--home', home), /the node was stopped, because it opened \S+old/)
-  assert.equal(state.commands.at(-1), 'systemctl stop diseq.service')
+  await assert.rejects(
+    service('install', '--home', home),
+    /the node was stopped and disabled, because it opened \S+old/,
+  )
+  assert.equal(state.commands.at(-1), 'systemctl disable --now diseq.service')
   await assert.rejects(service('install', '--home', home), /the service is running on \S+old/)
   rmSync(descriptor)
   symlinkSync(join(own, 'LOCK'), descriptor)

@@ -345,6 +345,40 @@ describe('the plan of an installation', () => {
     )
   })
 
+  it('refuses an edit of the unit that a drop-in of its own overrides, and adopts a reset harmlessly', () => {
+    const denying = (peer) => `[Service]\nEnvironment=DISEQ_DENYLIST=${peer}\n`
+    for (const path of [layout.generated('diseq.service'), layout.adopted('diseq.service')])
+      assert.throws(
+        () => plan(withFiles({ [nodeUnit]: denying('b'), [path]: denying('a') })),
+        /DISEQ_DENYLIST has no effect/,
+      )
+    const unit = shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=') ?? ''
+    const adopted = filesOf(plan(withFiles({ [nodeUnit]: unit }))).get(layout.adopted('diseq.service'))
+    assert.match(adopted ?? '', /^Environment=\nEnvironment=DISEQ_HOME=/m)
+  })
+
+  it("refuses the job's own accounts file, and always tests a job that has its own home", () => {
+    const withDropIn = (variable) => {
+      const dropIns = new Map([[`${backupUnit}.d/override.conf`, `[Service]\nEnvironment=${variable}\n`]])
+      return plan({
+        ...after(plan({}, { repository })),
+        unitSources: new Map([['diseq-backup.service', { dropIns }]]),
+      })
+    }
+    assert.throws(() => withDropIn('DISEQ_ACCOUNTS_FILE=/old.yaml'), /backups would hold \/old.yaml/)
+    assert.match(linesOf(withDropIn('DISEQ_HOME=/srv/old')), /back up now/)
+    assert.doesNotMatch(linesOf(withDropIn('OTHER=1')), /back up now/)
+  })
+
+  it("drops a record that came with a copied home before it writes the job's files, and checks a running node", () => {
+    const server = after(plan({}, { repository }))
+    assert.match(
+      linesOf(plan({ ...server, home: '/srv/new' })),
+      /last-backup.json\n.*write \S+backup.service.d/s,
+    )
+    assert.match(linesOf(plan(server)), /wait until the node runs/)
+  })
+
   it('keeps every trigger of an edited timer', () => {
     const timer = '[Timer]\nOnUnitActiveSec=1h\nOnCalendar=weekly\n'
     const files = filesOf(plan(withFiles({ [layout.unit('diseq-backup.timer')]: timer }), { repository }))
