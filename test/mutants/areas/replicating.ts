@@ -35,8 +35,8 @@ export default [
     name: 'requests-pruned-with-the-snapshot',
     patch: {
       file: 'replicate/store.ts',
-      from: 'number) === undefined) return',
-      to: 'number) === null) return',
+      from: 'number = ?`, number - 1)',
+      to: 'number = ?`, number)',
     },
     killedBy: 'a request in blocks whose outcomes the database lacks',
   },
