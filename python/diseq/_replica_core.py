@@ -91,7 +91,7 @@ class ReplicaCore:
         """Held during each use of the connection. Hold it to use the connection yourself, or open another."""
         self._store, self._names, self._sender, self._first = Store(db, application), namespaces, sender, first
         self._range: dict[str, Any] = {'namespaces': namespaces, 'first': first, **({'last': last} if last else {})}
-        # Once it has closed the replica or the client, the program may close the database.
+        # Set once the program has closed the replica or the client. No new work then touches the database.
         self._is_released = False
         self._page: list[Entry] = []
         self._reported_lag: int | None = None
