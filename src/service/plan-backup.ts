@@ -47,14 +47,17 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
       ? identified
       : withVariable(identified, 'RESTIC_REPOSITORY', options.repository)
   const variables = variablesIn(text)
-  const overrides = { ...overridesOf(server), ...variables }
+  const overrides = overridesOf(server)
   requireSameAccounts(server, overrides.DISEQ_ACCOUNTS_FILE)
   const isChanged = [planRepository(builder, variables, options)]
   // From now on the node raises its alarm if the job never runs. The record of another repository or home is dropped
   // before the job's files are written, because a repeated installation no longer sees the change.
   const jobHome = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup)))).DISEQ_HOME
-  if (lastBackup === undefined || variables.RESTIC_REPOSITORY !== old.RESTIC_REPOSITORY || jobHome !== home)
-    builder.steps.push({ kind: 'expect-backups', home })
+  const isSameRepository = variables.RESTIC_REPOSITORY === old.RESTIC_REPOSITORY
+  // The check of the repository goes on where it was, so that damage that it has found is found again.
+  const checkedPart = isSameRepository ? (lastBackup?.checkedPart ?? 0) : 0
+  if (lastBackup === undefined || !isSameRepository || jobHome !== home)
+    builder.steps.push({ kind: 'expect-backups', home, checkedPart })
   isChanged.push(builder.write(layout.backupVariables, text, { isSecret: true }))
 
   const copy = copyDirectoryOf(server)
@@ -66,14 +69,14 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   builder.writeUnit(units.timer)
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
-  const isProven = (lastBackup?.checkedPart ?? 0) > 0 && lastBackup?.failure === undefined
+  const isProven = checkedPart > 0 && lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
   // Another path may lead to the same home, which only a backup can show.
   const isSameHome = (overrides.DISEQ_HOME ?? home) === home
   return isProven && isSameHome && !isChanged.includes(true) ? 'unchanged' : 'untested'
 }
 
-/** The variables that the operator gives the job outside backup.env. They override those of its generated drop-in. */
-function overridesOf({ layout, files, shipped, unitSources }: Server): Record<string, string> {
+/** The variables that the operator gives the job. They override those of its generated drop-in. */
+function overridesOf({ layout, files, shipped, unitSources, backupFiles }: Server): Record<string, string> {
   const edits = editsOf(
     directivesOf(files.get(layout.unit(units.backup))),
     shipped[`systemd/${units.backup}`],
@@ -81,7 +84,10 @@ function overridesOf({ layout, files, shipped, unitSources }: Server): Record<st
   const dropIns = [...(unitSources.get(units.backup)?.dropIns ?? [])].flatMap(([path, text]) =>
     path === layout.generated(units.backup) ? [] : directivesOf(text),
   )
-  return { ...variablesOfUnit([...edits, ...dropIns]), ...variablesIn(files.get(layout.nodeVariables)) }
+  return Object.assign(
+    variablesOfUnit([...edits, ...dropIns]),
+    ...backupFiles.map((path) => variablesIn(files.get(path))),
+  )
 }
 
 /** @throws ServiceError */

@@ -95,7 +95,7 @@ export class PlanBuilder implements Plan {
       const overridden = overriddenName(edits, files.get(path) ?? '')
       if (overridden !== undefined)
         throw new ServiceError(
-          `${layout.unit(name)}: its ${overridden} has no effect, because ${path} overrides it; remove that line, or move it to a drop-in with "systemctl edit", and repeat this command`,
+          `${layout.unit(name)}: ${path} also sets ${overridden}; compare both in "systemctl cat", move what you want to keep from the unit to a drop-in with "systemctl edit", and repeat this command`,
         )
     }
     if (edits.length > 0) {

@@ -42,7 +42,7 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
   const [dangling] = server.danglingFiles
   if (dangling !== undefined)
     throw new ServiceError(`${dangling}: the symlink's target does not exist; mount its disk`)
-  for (const path of [...server.environmentFiles, layout.backupVariables])
+  for (const path of [...server.environmentFiles, ...server.backupFiles])
     requireNoFault(path, files.get(path))
 
   const isChanged = hasNode && planNode(builder)

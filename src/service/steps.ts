@@ -36,7 +36,7 @@ export type Step =
       readonly accountsFile: string
       readonly isJustStarted: boolean
     }
-  | { readonly kind: 'expect-backups'; readonly home: string }
+  | { readonly kind: 'expect-backups'; readonly home: string; readonly checkedPart: number }
   | { readonly kind: 'back-up'; readonly home: string }
 
 export interface Plan {
@@ -106,7 +106,11 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
     case 'compare-settings':
       return compareSettings(step, system, note)
     case 'expect-backups':
-      return writeLastBackup(step.home, { time: Date.now(), hasSucceeded: false })
+      return writeLastBackup(step.home, {
+        time: Date.now(),
+        hasSucceeded: false,
+        checkedPart: step.checkedPart,
+      })
     case 'back-up':
       return backUp(step.home, system, note)
   }

@@ -49,6 +49,8 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
+  /** Likewise for the backup job, in the order in which they apply. */
+  readonly backupFiles: readonly string[]
   /** Whether the node reads diseq.env only once the installation has replaced its hand-written unit. */
   readonly gainsNodeVariables: boolean
   /** The environment variables that the node's unit, its drop-ins and its environment files set. The command's
@@ -136,7 +138,14 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     layout.adopted(name),
   ])
   const directives = directivesWithDropIns(layout.unit(units.node))
-  const named = listOf(directives, 'EnvironmentFile').map((path) => join(system.root, path.replace(/^-/, '')))
+  const filesOf = (lines: readonly Directive[]) =>
+    listOf(lines, 'EnvironmentFile').map((path) => join(system.root, path.replace(/^-/, '')))
+  const named = filesOf(directives)
+  const backupFiles = [
+    nodeVariables,
+    backupVariables,
+    ...filesOf(directivesWithDropIns(layout.unit(units.backup))),
+  ]
   // Drop-ins may exist without the unit, which the installation will write.
   const inEffect = statsOf(layout.unit(units.node))?.isFile() ? named : [nodeVariables, ...named]
   // The unit that the installation writes reads diseq.env, even if the present one does not.
@@ -144,7 +153,7 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const paths = [
     ...ofUnits,
     ...environmentFiles,
-    backupVariables,
+    ...backupFiles,
     password,
     monitorToken,
     profile,
@@ -158,6 +167,7 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     layout,
     files,
     environmentFiles,
+    backupFiles,
     gainsNodeVariables:
       !inEffect.includes(nodeVariables) &&
       !directives.some(({ key, value }) => key === 'EnvironmentFile' && value === ''),
@@ -222,7 +232,7 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
+    danglingFiles: [layout.settings, ...installed.environmentFiles, ...installed.backupFiles].filter(
       (path) => isSymlink(path) && statsOf(path) === undefined,
     ),
     variablesOnVolume: [layout.nodeVariables, layout.settings]

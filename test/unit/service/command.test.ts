@@ -194,6 +194,19 @@ test("a node on another home's database is refused before an installation, and s
   assert.match(await service('install', '--home', home), /^Installed/m)
 })
 
+test("the job's further environment files are checked too", async (t) => {
+  const { root, home, service, layout } = aServer(t)
+  await service('install', '--home', home, ...withBackups)
+  writeFileSync(
+    `${layout.unit('diseq-backup.service')}.d/override.conf`,
+    '[Service]\nEnvironmentFile=/etc/own\n',
+  )
+  writeFileSync(join(root, 'etc/own'), 'export BACKUP_FORGET=off\n')
+  await assert.rejects(service('install'), /own, line 1: systemd ignores/)
+  writeFileSync(join(root, 'etc/own'), 'DISEQ_ACCOUNTS_FILE=/old.yaml\n')
+  await assert.rejects(service('install'), /backups would hold \/old.yaml/)
+})
+
 test('diseq.env is checked whatever unit exists', async (t) => {
   const { home, service, layout } = aServer(t)
   const dropIns = `${layout.unit('diseq.service')}.d`

@@ -34,6 +34,7 @@ const fresh: Server = {
   },
   restic: '/usr/bin/restic',
   environmentFiles: [layout.nodeVariables],
+  backupFiles: [layout.nodeVariables, layout.backupVariables],
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
@@ -350,7 +351,7 @@ describe('the plan of an installation', () => {
     for (const path of [layout.generated('diseq.service'), layout.adopted('diseq.service')])
       assert.throws(
         () => plan(withFiles({ [nodeUnit]: denying('b'), [path]: denying('a') })),
-        /DISEQ_DENYLIST has no effect/,
+        /also sets DISEQ_DENYLIST/,
       )
     const unit = shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=') ?? ''
     const adopted = filesOf(plan(withFiles({ [nodeUnit]: unit }))).get(layout.adopted('diseq.service'))
@@ -377,6 +378,14 @@ describe('the plan of an installation', () => {
       /last-backup.json\n.*write \S+backup.service.d/s,
     )
     assert.match(linesOf(plan(server)), /wait until the node runs/)
+    const partOf = (options) =>
+      plan({ ...server, home: '/srv/new' }, options).steps.find(({ kind }) => kind === 'expect-backups')
+        .checkedPart
+    assert.deepEqual([partOf({}), partOf({ repository: '/srv/other' })], [1, 0])
+    assert.match(
+      linesOf(plan({ ...server, lastBackup: { time: 1, hasSucceeded: false, checkedPart: 1 } })),
+      /back up now/,
+    )
   })
 
   it('keeps every trigger of an edited timer', () => {
