@@ -55,9 +55,16 @@ export class KeptLists {
   }
 
   ends(isUncounted = this.#isCancelled): AttesterList[] {
-    return [...this.#lists, ...this.#signed.values()].filter(
-      (list) => !this.#lists.some((next) => this.takes(list, next, isUncounted)),
-    )
+    // Lists with the same content have the same successors, so one search serves them all. A former quorum can sign thousands.
+    const successorHeights = new Map<string, number>()
+    return [...this.#lists, ...this.#signed.values()].filter((list) => {
+      const height =
+        successorHeights.get(contentOf(list)) ??
+        this.#lists.findLast((next) => isSignedBy(list, next, isUncounted))?.height ??
+        0
+      successorHeights.set(contentOf(list), height)
+      return height <= list.height
+    })
   }
 
   /** Whether a contract that trusts the first list accepts `next`. */

@@ -1,6 +1,6 @@
 // One test for each rule without which a contract could not follow the validators (docs/reference/attesting.md).
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import type { AddressBinding, SignedList } from '../../../../src/codec/index.ts'
 import { KeptLists } from '../../../../src/replica/attesting/kept-lists.ts'
 import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
@@ -176,6 +176,24 @@ test('a founder cannot make a node store a list for each new address', () => {
     [1, 2, 3].map((byte) => kept.add(listOf(byte))),
     [true, false, false],
   )
+})
+
+test('the search for ends takes linear time if a former quorum alternates between two lists', () => {
+  const [founder, other] = [0, 1].map((at) => ({
+    validator: at,
+    address: new Uint8Array(20).fill(at + 1),
+    power: 1,
+  }))
+  const lists = Array.from({ length: 1_000 }, (_, at) => {
+    const attesters = at % 2 === 0 ? [founder] : [founder, other]
+    return { height: at + 1, threshold: attesters.length, attesters, attestations: [founder] }
+  })
+  const isCancelled = mock.fn(() => false)
+  assert.deepEqual(
+    new KeptLists(lists, isCancelled).ends(),
+    lists.filter(({ threshold }) => threshold === 2),
+  )
+  assert.ok(isCancelled.mock.callCount() <= 2 * lists.length)
 })
 
 test('new contracts can begin after a set went without signing, and old ones follow if it comes back', async () => {
