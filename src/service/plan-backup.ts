@@ -1,12 +1,12 @@
 // The part of a plan that sets up encrypted backups: daily, and after each change of keys, accounts or lists.
-import { dirname } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { accountsPathOf } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
 import { editsOf, generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import { execLines, isHidden } from './plan-node.ts'
-import type { Password } from './restic.ts'
+import { type Password, repositoryIdOf } from './restic.ts'
 import { watchedFiles } from './scheduled-backup.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
@@ -49,7 +49,12 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   const variables = variablesIn(text)
   const overrides = overridesOf(server)
   requireSameAccounts(server, overrides.DISEQ_ACCOUNTS_FILE)
-  const isChanged = [planRepository(builder, variables, options)]
+  const copy = variables.BACKUP_DIR ?? copyDirectoryOf(server)
+  requireOutside([copy, layout.settings], options.repository)
+  // The record of release 0.8.0 names no repository.
+  const recordedId = lastBackup?.repositoryId ?? repositoryIdOf(old)
+  const hasBackups = lastBackup?.hasSucceeded === true && recordedId === repositoryIdOf(variables)
+  const isChanged = [planRepository(builder, variables, options, { mayCreate: !hasBackups })]
   // From now on the node raises its alarm if the job never runs. The record of another repository or home is dropped
   // before the job's files are written, because a repeated installation no longer sees the change.
   const jobHome = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup)))).DISEQ_HOME
@@ -60,16 +65,13 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
     builder.steps.push({ kind: 'expect-backups', home, checkedPart })
   isChanged.push(builder.write(layout.backupVariables, text, { isSecret: true }))
 
-  const copy = copyDirectoryOf(server)
-  if (server.hasUsualCopy && (variables.BACKUP_DIR ?? copy) !== layout.backupCopy)
-    builder.notes.push(
-      `The backup's copy is now in ${variables.BACKUP_DIR ?? copy}. Delete the old one, ${layout.backupCopy}.`,
-    )
+  if (server.hasUsualCopy && copy !== layout.backupCopy)
+    builder.notes.push(`The backup's copy is now in ${copy}. Delete the old one, ${layout.backupCopy}.`)
   isChanged.push(builder.writeUnit(units.backup, dropInOf(server, variables.RESTIC_REPOSITORY ?? '')))
   builder.writeUnit(units.timer)
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
-  const isProven = checkedPart > 0 && lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
+  const isProven = hasBackups && checkedPart > 0 && lastBackup.failure === undefined
   // Another path may lead to the same home, which only a backup can show.
   const isSameHome = (overrides.DISEQ_HOME ?? home) === home
   return isProven && isSameHome && !isChanged.includes(true) ? 'unchanged' : 'untested'
@@ -98,6 +100,14 @@ function requireSameAccounts({ layout, home, accountsFile }: Server, ofJob: stri
     )
 }
 
+/** @param backedUp the directories that a snapshot holds. @throws ServiceError */
+function requireOutside(backedUp: readonly string[], repository = ''): void {
+  const path = repository.replace(/^local:/, '')
+  const outer = backedUp.find((each) => path.startsWith('/') && resolve(path).startsWith(`${resolve(each)}/`))
+  if (outer !== undefined)
+    throw new ServiceError(`${path}: the repository would back itself up; choose one outside ${outer}`)
+}
+
 /** An operator who has deleted `restic forget` from the unit of 0.7.0 wants every snapshot kept.
  *  @param variables the text of the backup's environment file. @returns its new text. */
 function adoptForgetting(builder: PlanBuilder, variables: string): string {
@@ -117,6 +127,7 @@ function planRepository(
   builder: PlanBuilder,
   variables: Record<string, string>,
   { repository, password }: BackupOptions,
+  { mayCreate }: { readonly mayCreate: boolean },
 ): boolean {
   const { layout, files } = builder.server
   if (repository === undefined && password === undefined) return false
@@ -135,6 +146,7 @@ function planRepository(
     kind: 'repository',
     variables: { RESTIC_PASSWORD_FILE: layout.password, ...variables },
     password,
+    mayCreate,
   })
   if (hasOwn === undefined)
     builder.notes.push(

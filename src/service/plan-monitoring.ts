@@ -92,7 +92,7 @@ function namesAlerts(entry: string): boolean {
 
 /** Prometheus listens on every address by default, and would show a closed network's metrics to anyone. */
 function planListening(builder: PlanBuilder): void {
-  const { layout, files, prometheusPackage } = builder.server
+  const { layout, files, prometheusPackage, arePrometheusFlagsSecret } = builder.server
   const { flags: path } = layout.prometheus
   const directives = directivesOf(prometheusPackage.unit)
   const [command] = listOf(directives, 'ExecStart')
@@ -116,6 +116,7 @@ function planListening(builder: PlanBuilder): void {
     throw new ServiceError(
       `${path} does not set ARGS; move Prometheus's flags there, and repeat this command`,
     )
-  if (!ARGS.includes(listenFlag))
-    builder.write(path, withVariable(flags, 'ARGS', `${ARGS} ${listenFlag}=127.0.0.1:9090`.trim()))
+  if (ARGS.includes(listenFlag)) return
+  const args = `${ARGS.replace(/\s*[\r\n]\s*/g, ' ')} ${listenFlag}=127.0.0.1:9090`.trim()
+  builder.write(path, withVariable(flags, 'ARGS', args), arePrometheusFlagsSecret ? { isSecret: true } : {})
 }

@@ -6,6 +6,7 @@ import { type BackupOptions, planBackup } from './plan-backup.ts'
 import { editsOf, PlanBuilder } from './plan-builder.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings, requireReadableAccounts } from './plan-node.ts'
+import { repositoryIdOf } from './restic.ts'
 import type { Plan, Step } from './steps.ts'
 import type { Installed, Server } from './survey.ts'
 import { ServiceError } from './system.ts'
@@ -65,7 +66,8 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
     builder.run('systemctl', 'enable', units.timer, units.changes)
     builder.run('systemctl', 'restart', units.timer, units.changes)
   }
-  if (backups === 'untested') builder.steps.push({ kind: 'back-up', home })
+  const repositoryId = options.repository && repositoryIdOf({ RESTIC_REPOSITORY: options.repository })
+  if (backups === 'untested') builder.steps.push({ kind: 'back-up', home, repositoryId })
   // The settings are compared last, because a difference can fail the command, which would skip any later step.
   if (hasNode) builder.steps.push({ kind: 'compare-settings', home, accountsFile, isJustStarted: isStarting })
   return { steps: builder.steps, notes: builder.notes }

@@ -1,4 +1,5 @@
 // Runs restic, version 0.12 or newer, on a repository that other nodes may share.
+import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -49,6 +50,12 @@ export function withoutPassword(text: string): string {
   return text
     .replace(/parse \\?"\w+:\/\/.*/g, `invalid URL; ${encodingAdvice}`)
     .replace(/(\/\/[^/:\n]*):.*@/g, '$1:***@')
+}
+
+/** Stands for a repository's address in the record of backups, which the node's user can read. */
+export function repositoryIdOf({ RESTIC_REPOSITORY, RESTIC_REPOSITORY_FILE = '' }: Variables): string {
+  const address = withoutPassword(RESTIC_REPOSITORY || RESTIC_REPOSITORY_FILE).replace(/\/+$/, '')
+  return createHash('sha256').update(address).digest('hex').slice(0, 16)
 }
 
 /** Returns a function that masks an address's password in restic's messages. If the password has an unencoded `/`, `?` or
@@ -104,6 +111,17 @@ export class Repository {
       await pause(this.#options.lockPollMs ?? lockPollMs)
     }
     return this.write(args)
+  }
+
+  /** Opens a repository that has had backups. If its share is not mounted, a new one would take them on the wrong disk.
+   *  @throws ServiceError */
+  async open(): Promise<void> {
+    await this.read(['cat', 'config']).catch((error: Error) => {
+      if (error instanceof WrongPassword) throw error
+      throw new ServiceError(
+        `${error.message}; this repository has had backups, so check that its disk is mounted, or start again with "restic init"`,
+      )
+    })
   }
 
   /** Opens the repository, and runs `restic init` after any failure but a wrong password. `init` refuses a

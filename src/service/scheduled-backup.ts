@@ -17,7 +17,7 @@ import { suggestion } from '../util/spelling.ts'
 import { firstFaultIn, variablesIn } from './environment-file.ts'
 import { units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
-import { Repository } from './restic.ts'
+import { Repository, repositoryIdOf } from './restic.ts'
 import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
 import { removeOldSnapshots, storeSnapshot } from './snapshots.ts'
 import { mountsFor } from './survey.ts'
@@ -80,8 +80,8 @@ async function backUpOnce(job: Job, missesChange: () => boolean): Promise<undefi
   const { system, env, home, print, explain } = job
   const running = runningHere()
   const earlier = await asOwner(home, readLastBackup)
-  const { time = running.since, hasSucceeded = false, checkedPart = 0 } = earlier ?? {}
-  let stored: LastBackup = { time, hasSucceeded, checkedPart }
+  const { time = running.since, hasSucceeded = false, checkedPart = 0, repositoryId } = earlier ?? {}
+  let stored: LastBackup = { time, hasSucceeded, checkedPart, ...(repositoryId && { repositoryId }) }
   // A failure to write the record must not stop the backup, which matters most when the home's disk is failing.
   const tryToRecord = (record: LastBackup) => {
     try {
@@ -111,7 +111,12 @@ async function backUpOnce(job: Job, missesChange: () => boolean): Promise<undefi
       const part = (checkedPart % checkedParts) + 1
       await checkRepository(repository, part)
       await verifySnapshot(repository, snapshot.id, files)
-      stored = { time: files.contents.time, hasSucceeded: true, checkedPart: part }
+      stored = {
+        time: files.contents.time,
+        hasSucceeded: true,
+        checkedPart: part,
+        repositoryId: repositoryIdOf(env),
+      }
       tryToRecord({ ...stored, running })
 
       const [missing] = files.missing

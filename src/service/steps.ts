@@ -27,8 +27,13 @@ export type Step =
   | { readonly kind: 'remove'; readonly path: string }
   /** Writes the repository's password file. Without `bytes`, it generates a random password. */
   | { readonly kind: 'password'; readonly path: string; readonly bytes?: Uint8Array }
-  /** Creates the restic repository that these variables name, or checks that its password is right. */
-  | { readonly kind: 'repository'; readonly variables: Variables; readonly password: Password | undefined }
+  /** Checks the password of the restic repository that these variables name. With `mayCreate`, creates a missing one. */
+  | {
+      readonly kind: 'repository'
+      readonly variables: Variables
+      readonly password: Password | undefined
+      readonly mayCreate: boolean
+    }
   | { readonly kind: 'await-node'; readonly home: string }
   | {
       readonly kind: 'compare-settings'
@@ -37,7 +42,8 @@ export type Step =
       readonly isJustStarted: boolean
     }
   | { readonly kind: 'expect-backups'; readonly home: string; readonly checkedPart: number }
-  | { readonly kind: 'back-up'; readonly home: string }
+  /** Has a `repositoryId` if the command names the repository. */
+  | { readonly kind: 'back-up'; readonly home: string; readonly repositoryId: string | undefined }
 
 export interface Plan {
   readonly steps: readonly Step[]
@@ -67,7 +73,7 @@ export function describeStep(step: Step, quote: (word: string) => string): strin
     case 'password':
       return `${step.bytes ? 'write' : 'generate the password'} ${step.path}`
     case 'repository':
-      return `open or create the repository ${withoutPassword(step.variables.RESTIC_REPOSITORY ?? '')}`
+      return `${step.mayCreate ? 'open or create' : 'open'} the repository ${withoutPassword(step.variables.RESTIC_REPOSITORY ?? '')}`
     case 'await-node':
       return 'wait until the node runs'
     case 'compare-settings':
@@ -99,8 +105,10 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
         mode: 0o600,
         isNew: true,
       })
-    case 'repository':
-      return new Repository({ ...step, system, note }).openOrCreate()
+    case 'repository': {
+      const repository = new Repository({ ...step, system, note })
+      return step.mayCreate ? repository.openOrCreate() : repository.open()
+    }
     case 'await-node':
       return reportingWait(awaitNode(step.home, system, note), () => `the node (${logOf(units.node)})`, note)
     case 'compare-settings':
@@ -112,12 +120,16 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
         checkedPart: step.checkedPart,
       })
     case 'back-up':
-      return backUp(step.home, system, note)
+      return backUp(step, system, note)
   }
 }
 
-/** The job's exit code is no evidence, because a drop-in can give it another home. @throws ServiceError */
-async function backUp(home: string, system: System, note: Note): Promise<void> {
+/** The job's exit code is no evidence, because a drop-in can give it another home or repository. @throws ServiceError */
+async function backUp(
+  { home, repositoryId }: Extract<Step, { kind: 'back-up' }>,
+  system: System,
+  note: Note,
+): Promise<void> {
   const startedMs = Date.now()
   // `restart`, not `start`: the earlier steps may have triggered a backup that is still running with outdated
   // variables or an outdated password.
@@ -128,6 +140,10 @@ async function backUp(home: string, system: System, note: Note): Promise<void> {
   if (last?.hasSucceeded !== true || last.time < startedMs)
     throw new ServiceError(
       `the job has recorded no backup of ${home}; look for another DISEQ_HOME or command in "systemctl cat diseq-backup" and in its environment files`,
+    )
+  if (repositoryId !== undefined && last.repositoryId !== repositoryId)
+    throw new ServiceError(
+      'the backup went to another repository; remove the other RESTIC_REPOSITORY from "systemctl cat diseq-backup" or its environment files, and repeat this command',
     )
 }
 

@@ -75,6 +75,8 @@ export interface Server extends Installed {
   }
   readonly restic: string | undefined
   readonly hasPrometheus: boolean
+  /** Whether other users cannot read Prometheus's environment file, which may hold credentials. */
+  readonly arePrometheusFlagsSecret: boolean
   readonly prometheusPackage: {
     /** The MD5 hash of prometheus.yml as the distribution ships it. Undefined if Prometheus is not from its package. */
     readonly configMd5: string | undefined
@@ -215,6 +217,7 @@ export async function survey(system: System, home: string, userName: string): Pr
     program,
     restic: system.find('restic'),
     hasPrometheus: (await accountOf(system, 'prometheus')).ids !== undefined,
+    arePrometheusFlagsSecret: ((statsOf(layout.prometheus.flags)?.mode ?? 0o644) & 0o004) === 0,
     prometheusPackage: await prometheusPackageOf(system),
     home,
     otherUse: await otherUseOf(system, home, user, [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? '']),

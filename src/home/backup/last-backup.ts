@@ -22,6 +22,8 @@ export interface LastBackup {
   /** When the last backup that reached the repository was taken; before the first one, when backups were set up. */
   readonly time: number
   readonly hasSucceeded: boolean
+  /** Identifies the repository that this backup reached. Release 0.8.0 and earlier omit it. */
+  readonly repositoryId?: string
   /** Why the latest attempt failed. */
   readonly failure?: string
   /** Why the latest backup removed no old snapshots, if that is no failure. */
@@ -99,13 +101,15 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
     () => '',
   )
   if (text === undefined) return undefined
-  const { time, hasSucceeded, failure, note, checkedPart, running } = (isJson(text) && JSON.parse(text)) || {}
+  const { time, hasSucceeded, repositoryId, failure, note, checkedPart, running } =
+    (isJson(text) && JSON.parse(text)) || {}
   if (!Number.isSafeInteger(time) || typeof hasSucceeded !== 'boolean')
     return { time: 0, hasSucceeded: false, failure: `${path} is unreadable or damaged` }
   const isRunning = [running?.since, running?.pid].every(Number.isSafeInteger)
   return {
     time,
     hasSucceeded,
+    ...(typeof repositoryId === 'string' && { repositoryId }),
     ...(typeof failure === 'string' && { failure }),
     ...(typeof note === 'string' && { note }),
     ...(Number.isSafeInteger(checkedPart) && checkedPart >= 0 && { checkedPart }),

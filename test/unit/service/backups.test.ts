@@ -257,7 +257,7 @@ describe('the backup job', () => {
     assert.match(calls.at(-1) ?? '', /^forget --tag diseq,node=abc /)
     await run(failing('forget'), { BACKUP_FORGET: 'off' })
     const good = await readLastBackup(home)
-    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded', 'checkedPart'])
+    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded', 'repositoryId', 'checkedPart'])
     await assert.rejects(run(failing('backup')))
     assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
   })

@@ -25,6 +25,7 @@ import { writeRunningSettings } from '../../../src/home/running-settings.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { layoutOf, type System } from '../../../src/service/index.ts'
 import { isHidden } from '../../../src/service/plan-node.ts'
+import { repositoryIdOf } from '../../../src/service/restic.ts'
 import { hashesIn } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
@@ -39,6 +40,8 @@ function aServer(t: TestContext) {
     users: '',
     fragment: '',
     isBackingUp: true,
+    repository: withBackups[1],
+    hasRepository: true,
     printed: [] as string[],
   }
   const system: System = {
@@ -52,7 +55,13 @@ function aServer(t: TestContext) {
       if (line.endsWith('FragmentPath --value diseq.service'))
         return { code: 0, out: state.fragment, err: '' }
       if (line === 'systemctl restart diseq-backup.service' && state.isBackingUp)
-        writeLastBackup(home, { time: Date.now(), hasSucceeded: true })
+        writeLastBackup(home, {
+          time: Date.now(),
+          hasSucceeded: true,
+          repositoryId: repositoryIdOf({ RESTIC_REPOSITORY: state.repository }),
+        })
+      if (line.startsWith('restic cat') && !state.hasRepository)
+        return { code: 1, out: '', err: 'Fatal: no config file' }
       const processId = join(home, 'node.pid')
       if (line === 'systemctl restart diseq.service' && state.canStart) {
         const env = { DISEQ_LOG_FORMAT: 'json', DISEQ_KEEP_GUARDS: 'on', ...state.env }
@@ -192,6 +201,26 @@ test("a node on another home's database is refused before an installation, and s
   rmSync(descriptor)
   symlinkSync(join(own, 'LOCK'), descriptor)
   assert.match(await service('install', '--home', home), /^Installed/m)
+})
+
+test('a repository that has had backups is never created again', async (t) => {
+  const { home, state, service } = aServer(t)
+  state.hasRepository = false
+  const created = () => state.commands.filter((line) => line.startsWith('restic init')).length
+  await service('install', '--home', home, ...withBackups)
+  await assert.rejects(service('install', ...withBackups), /no config file; this repository has had backups/)
+  assert.equal(created(), 1)
+  state.repository = 'sftp:other.example:diseq'
+  await service('install', '--restic-repository', state.repository)
+  assert.equal(created(), 2)
+})
+
+test('an installation fails, also when repeated, while the job backs up to another repository', async (t) => {
+  const { home, service } = aServer(t)
+  await service('install', '--home', home, ...withBackups)
+  const change = () => service('install', '--restic-repository', 'sftp:other.example:diseq')
+  await assert.rejects(change(), /went to another repository/)
+  await assert.rejects(change(), /went to another repository/)
 })
 
 test("the job's further environment files are checked too", async (t) => {

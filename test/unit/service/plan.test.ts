@@ -449,6 +449,24 @@ describe('the plan of an installation', () => {
       assert.throws(() => monitored(packagedConfig + edit), /has your own settings/)
   })
 
+  it("keeps Prometheus's private flags private, and joins their lines", () => {
+    const { flags: path } = layout.prometheus
+    const server = {
+      ...withFiles({ [path]: 'KEY=secret\nARGS="--a\n  --b"\n' }),
+      arePrometheusFlagsSecret: true,
+    }
+    const text = "KEY=secret\nARGS='--a --b --web.listen-address=127.0.0.1:9090'\n"
+    assert.deepEqual(
+      plan(server, { monitorToken: 'token' }).steps.find((step) => step.path === path),
+      { kind: 'write', path, text, isSecret: true },
+    )
+  })
+
+  it('refuses a repository inside the copy that it would store', () => {
+    assert.throws(() => plan({}, { repository: `${layout.backupCopy}/restic` }), /would back itself up/)
+    assert.ok(plan({}, { repository: `${layout.backupCopy}-restic` }).steps.length > 0)
+  })
+
   it('refuses a Prometheus whose unit would leave it on every interface', () => {
     const withUnit = (unit: string) =>
       filesOf(plan({ prometheusPackage: { configMd5: undefined, unit } }, { monitorToken: 'token' }))
