@@ -105,6 +105,12 @@ function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: Backu
       needsVotingKey: settings.config.signer === undefined && exists(homePaths(directory).votingSeed),
     })
     accountsOfHome(home, settings)
+    const [{ config }, saved] = [homePaths(home), contentsIn(directory)]
+    if (saved?.source !== undefined && 'config.yaml' in saved.files && !isThere(config))
+      throw new HomeError(
+        'missing',
+        `${config}: missing, but the backup in ${directory} has it; copy it back, or write "{}" to it to use the defaults`,
+      )
   }
   if (!hasDatabase) return
   const { database, damagedDatabase } = homePaths(home)

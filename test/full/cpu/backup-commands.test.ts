@@ -318,6 +318,16 @@ describe('diseq backup', () => {
     assert.equal(peerIdOfHome(backup), peerIdOfHome(home))
   })
 
+  it('keeps the backup of a config.yaml that the home has lost', async (t) => {
+    const { home, backup, paths, save } = await aHome(t)
+    await save()
+    rmSync(paths.config)
+    await refuses(/config.yaml: missing, but the backup/, 'backup', backup, '--home', home)
+    writeFileSync(paths.config, '{}')
+    await save()
+    assert.equal(readFileSync(homePaths(backup).config, 'utf8'), '{}')
+  })
+
   it('saves the keys of a node whose database is damaged', async (t) => {
     const { paths, save } = await aHome(t)
     writeFileSync(join(paths.database, 'CURRENT'), 'damaged')
