@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { splitEntry } from '../accounts/index.ts'
 import { readConfigFile } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { isConfigFileLost } from '../home/running-settings.ts'
 import { isThere, readTextFile } from '../home/text.ts'
 import { Failure } from './errors.ts'
 import { rewrite, whileLocked } from './file-edits.ts'
@@ -13,6 +14,10 @@ export type PeerLists = Readonly<Record<'allowlist' | 'denylist', readonly strin
 export function editLists(home: string, change: (lists: PeerLists) => PeerLists): Promise<void> {
   const path = homePaths(home).config
   const write = () => {
+    if (isConfigFileLost(home))
+      throw new Failure(
+        `${path}: missing, and a new one would replace the lists that the node still applies; copy it back from a backup, or write "{}" to it to use the defaults, and repeat this command`,
+      )
     const text = isThere(path) ? readTextFile(path) : ''
     const after = withLists(text, path, change)
     if (after !== text) rewrite(path, after)
