@@ -81,10 +81,14 @@ export function requireNoFault(path: string, file: string | undefined): void {
 /** An environment file with this variable set, and everything else as it was. @throws ServiceError */
 export function withVariable(file: string, name: string, value: string): string {
   if (variablesIn(file)[name] === value) return file
-  if (/['\r\n]/.test(value))
-    throw new ServiceError(`${name}: a value cannot contain an apostrophe or a line break`)
+  if (/[\r\n]/.test(value)) throw new ServiceError(`${name}: a value cannot contain a line break`)
   const others = [...entriesOf(file)].filter(({ variable }) => variable?.[0] !== name)
-  return `${textOf(others)}${name}=${/^[\w@%+=:,./-]*$/.test(value) ? value : `'${value}'`}\n`
+  return `${textOf(others)}${name}=${quote(value)}\n`
+}
+
+function quote(value: string): string {
+  if (/^[\w@%+=:,./-]*$/.test(value)) return value
+  return value.includes("'") ? `"${value.replace(/["\\`$]/g, '\\$&')}"` : `'${value}'`
 }
 
 /** An environment file with those variables of another that it lacks. The other's faulty lines are added too, because

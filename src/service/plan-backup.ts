@@ -8,6 +8,7 @@ import { editsOf, generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import { execLines, isHidden } from './plan-node.ts'
 import { type Password, repositoryIdOf } from './restic.ts'
 import { watchedFiles } from './scheduled-backup.ts'
+import { isInside } from './snapshot-files.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
 import { directivesOf, unitPath, unitWord, variablesOfUnit } from './unit-syntax.ts'
@@ -51,10 +52,10 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   requireSameAccounts(server, overrides.DISEQ_ACCOUNTS_FILE)
   const copy = variables.BACKUP_DIR ?? copyDirectoryOf(server)
   requireOutside([copy, layout.settings], options.repository)
-  // The record of release 0.8.0 names no repository.
-  const recordedId = lastBackup?.repositoryId ?? repositoryIdOf(old)
-  const hasBackups = lastBackup?.hasSucceeded === true && recordedId === repositoryIdOf(variables)
-  const isChanged = [planRepository(builder, variables, options, { mayCreate: !hasBackups })]
+  // A restored home has no record. An installation writes BACKUP_ID only after it has opened the repository.
+  const usedId = lastBackup?.repositoryId ?? (old.BACKUP_ID && repositoryIdOf(old))
+  const isInUse = usedId === repositoryIdOf(variables)
+  const isChanged = [planRepository(builder, variables, options, { mayCreate: !isInUse })]
   // From now on the node raises its alarm if the job never runs. The record of another repository or home is dropped
   // before the job's files are written, because a repeated installation no longer sees the change.
   const jobHome = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup)))).DISEQ_HOME
@@ -71,7 +72,8 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   builder.writeUnit(units.timer)
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
-  const isProven = hasBackups && checkedPart > 0 && lastBackup.failure === undefined
+  const isProven =
+    isInUse && checkedPart > 0 && lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
   // Another path may lead to the same home, which only a backup can show.
   const isSameHome = (overrides.DISEQ_HOME ?? home) === home
   return isProven && isSameHome && !isChanged.includes(true) ? 'unchanged' : 'untested'
@@ -103,7 +105,7 @@ function requireSameAccounts({ layout, home, accountsFile }: Server, ofJob: stri
 /** @param backedUp the directories that a snapshot holds. @throws ServiceError */
 function requireOutside(backedUp: readonly string[], repository = ''): void {
   const path = repository.replace(/^local:/, '')
-  const outer = backedUp.find((each) => path.startsWith('/') && resolve(path).startsWith(`${resolve(each)}/`))
+  const outer = backedUp.find((each) => path.startsWith('/') && isInside(resolve(path), resolve(each)))
   if (outer !== undefined)
     throw new ServiceError(`${path}: the repository would back itself up; choose one outside ${outer}`)
 }

@@ -35,6 +35,7 @@ export function planMonitoring(builder: PlanBuilder, token: string | undefined):
     planScraping(builder, token)
     planListening(builder)
   }
+  warnIfExposed(builder, { isPlanned: token !== undefined })
   if (builder.steps.length > stepCount) builder.run('systemctl', 'restart', 'prometheus.service')
 }
 
@@ -119,4 +120,16 @@ function planListening(builder: PlanBuilder): void {
   if (ARGS.includes(listenFlag)) return
   const args = `${ARGS.replace(/\s*[\r\n]\s*/g, ' ')} ${listenFlag}=127.0.0.1:9090`.trim()
   builder.write(path, withVariable(flags, 'ARGS', args), arePrometheusFlagsSecret ? { isSecret: true } : {})
+}
+
+/** The operator may have chosen another address, or dropped the flag since. @param isPlanned a missing flag is added. */
+function warnIfExposed({ server, notes }: PlanBuilder, { isPlanned }: { readonly isPlanned: boolean }): void {
+  const { layout, files, prometheusPackage } = server
+  const command = listOf(directivesOf(prometheusPackage.unit), 'ExecStart').join(' ')
+  const flags = `${command} ${variablesIn(files.get(layout.prometheus.flags)).ARGS ?? ''}`
+  const [, address] = new RegExp(`${listenFlag}[= ]+["']?([^\\s"']*)`).exec(flags) ?? []
+  if (address === undefined ? !isPlanned : !/^(127\.[\d.]+|localhost|\[::1\]):/.test(address))
+    notes.push(
+      `Warning: Prometheus may show the node's metrics to other machines without a token. To prevent that, start it with ${listenFlag}=127.0.0.1:9090.`,
+    )
 }

@@ -177,6 +177,7 @@ export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNo
     .flat()
   const subdirectories = access.filter(({ path }) => onTheWay.includes(path))
   const closed = subdirectories.filter((each) => !allows(each, 1)).map(({ path }) => path)
+  const ownPassword = variablesIn(builder.server.files.get(layout.backupVariables)).RESTIC_PASSWORD_FILE
   for (const file of access.filter((each) => each !== folder && !subdirectories.includes(each))) {
     const { path, mode } = file
     if (inputs.includes(path)) {
@@ -190,7 +191,7 @@ export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNo
       const isExposed = isOpening || closed.some((each) => path.startsWith(`${each}/`))
       if (
         (isExposed && !linkedSettings.includes(path)) ||
-        [layout.password, layout.backupVariables].includes(path)
+        [layout.password, layout.backupVariables, ownPassword].includes(path)
       )
         builder.run('chmod', 'go=', path)
     }

@@ -40,6 +40,12 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
       `the service is running on ${server.otherDatabase}, which is not the database of ${home}; name the right home only as DISEQ_HOME in "systemctl cat diseq", and stop the service if it is to change`,
     )
 
+  for (const name of ['DISEQ_HOME', 'DISEQ_ACCOUNTS_FILE'])
+    if (server.variables[name]?.startsWith('%'))
+      throw new ServiceError(
+        `${name}: the installation does not expand specifiers; write the whole path in the unit's drop-in, and repeat this command`,
+      )
+
   const [dangling] = server.danglingFiles
   if (dangling !== undefined)
     throw new ServiceError(`${dangling}: the symlink's target does not exist; mount its disk`)

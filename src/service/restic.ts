@@ -113,22 +113,24 @@ export class Repository {
     return this.write(args)
   }
 
-  /** Opens a repository that has had backups. If its share is not mounted, a new one would take them on the wrong disk.
+  /** Opens the repository that the backups use. If its share is not mounted, a new one would take them on the wrong disk.
    *  @throws ServiceError */
   async open(): Promise<void> {
     await this.read(['cat', 'config']).catch((error: Error) => {
       if (error instanceof WrongPassword) throw error
       throw new ServiceError(
-        `${error.message}; this repository has had backups, so check that its disk is mounted, or start again with "restic init"`,
+        `${error.message}; this repository has been in use, so check that its disk is mounted, or start again with "restic init"`,
       )
     })
   }
 
   /** Opens the repository, and runs `restic init` after any failure but a wrong password. `init` refuses a
-   *  repository that has its `config`, and it reports why one cannot be reached. @throws ServiceError */
-  async openOrCreate(): Promise<void> {
+   *  repository that has its `config`, and it reports why one cannot be reached.
+   *  @returns whether it was created. @throws ServiceError */
+  async openOrCreate(): Promise<boolean> {
     try {
       await this.read(['cat', 'config'])
+      return false
     } catch (error) {
       if (error instanceof WrongPassword) throw error
       // restic 0.14 would add a second master key, with which it cannot read the existing data.
@@ -143,6 +145,7 @@ export class Repository {
       await this.#run(['init']).catch((ofInit: Error) => {
         throw /already (exists|initialized)/.test(ofInit.message) ? error : ofInit
       })
+      return true
     }
   }
 

@@ -105,10 +105,8 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
         mode: 0o600,
         isNew: true,
       })
-    case 'repository': {
-      const repository = new Repository({ ...step, system, note })
-      return step.mayCreate ? repository.openOrCreate() : repository.open()
-    }
+    case 'repository':
+      return openRepository(step, system, note)
     case 'await-node':
       return reportingWait(awaitNode(step.home, system, note), () => `the node (${logOf(units.node)})`, note)
     case 'compare-settings':
@@ -122,6 +120,19 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
     case 'back-up':
       return backUp(step, system, note)
   }
+}
+
+async function openRepository(
+  step: Extract<Step, { kind: 'repository' }>,
+  system: System,
+  note: Note,
+): Promise<void> {
+  const repository = new Repository({ ...step, system, note })
+  if (!step.mayCreate) return repository.open()
+  if (await repository.openOrCreate())
+    note(
+      `Created a new, empty repository at ${withoutPassword(step.variables.RESTIC_REPOSITORY ?? '')}. If it should have existed, or be on a share, check that its disk is mounted.`,
+    )
 }
 
 /** The job's exit code is no evidence, because a drop-in can give it another home or repository. @throws ServiceError */

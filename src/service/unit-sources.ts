@@ -1,4 +1,4 @@
-// Refuses an installation that would silently cancel a line of the operator's units, which may be all that keeps a peer out.
+// Refuses an installation that would leave a line of the operator's units without effect, which may be all that keeps a peer out.
 import { readFileSync, realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Layout } from './layout.ts'
@@ -52,6 +52,15 @@ export function requireNoneCancelled(
     throw new ServiceError(
       `${shadowed}: the installed unit would hide this one; move it to ${unit}, and repeat this command`,
     )
+  for (const [path, text] of dropIns) {
+    const ignored = directivesOf(text).find(
+      ({ section, key }) => key.startsWith('Environment') && section !== 'Service',
+    )
+    if (ignored !== undefined)
+      throw new ServiceError(
+        `${path}: systemd ignores its ${ignored.key}=; put that below a line "[Service]", and repeat this command`,
+      )
+  }
   for (const [ours, ourText] of planned)
     for (const [path, text] of dropIns) {
       if (planned.has(path) || basename(path) > basename(ours)) continue

@@ -208,10 +208,15 @@ test('a repository that has had backups is never created again', async (t) => {
   state.hasRepository = false
   const created = () => state.commands.filter((line) => line.startsWith('restic init')).length
   await service('install', '--home', home, ...withBackups)
-  await assert.rejects(service('install', ...withBackups), /no config file; this repository has had backups/)
+  await assert.rejects(service('install', ...withBackups), /no config file; this repository has been in use/)
+  rmSync(join(home, 'last-backup.json'))
+  await assert.rejects(service('install', ...withBackups), /has been in use/)
   assert.equal(created(), 1)
   state.repository = 'sftp:other.example:diseq'
-  await service('install', '--restic-repository', state.repository)
+  assert.match(
+    await service('install', '--restic-repository', state.repository),
+    /Created a new, empty repository/,
+  )
   assert.equal(created(), 2)
 })
 

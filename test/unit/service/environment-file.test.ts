@@ -22,3 +22,8 @@ test('setting a variable leaves the other entries whole, also those of several l
     `# Keys\nKEY="one\n\nA=two"\nB=1\nA='x y'\n`,
   )
 })
+
+test('a value with both kinds of quotes is read back as it was written', () => {
+  const value = `--title='a "b" $c \\d'`
+  assert.equal(variablesIn(withVariable('', 'A', value)).A, value)
+})

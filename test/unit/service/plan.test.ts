@@ -462,7 +462,36 @@ describe('the plan of an installation', () => {
     )
   })
 
+  it('warns of a Prometheus that is not on loopback, also when repeated without the token', () => {
+    const { flags, token } = layout.prometheus
+    const isWarned = (args, options) =>
+      /other machines/.test(
+        plan(withFiles({ [flags]: `ARGS="${args}"\n`, [token]: 't' }), options).notes.join(),
+      )
+    const first = { monitorToken: 'token' }
+    assert.deepEqual(
+      [
+        isWarned('--web.listen-address=:9090', first),
+        isWarned('', {}),
+        isWarned("--title='a b'", first),
+        isWarned('--web.listen-address [::1]:9090', {}),
+      ],
+      [true, true, false, false],
+    )
+  })
+
+  it('refuses variables that systemd would ignore or expand', () => {
+    const dropIns = new Map([['/a.conf', 'Environment=BACKUP_FORGET=off\n']])
+    const unitSources = new Map([['diseq-backup.service', { dropIns }]])
+    assert.throws(() => plan({ unitSources }, { repository }), /a.conf: systemd ignores its Environment=/)
+    assert.throws(
+      () => plan({ variables: { DISEQ_ACCOUNTS_FILE: '%E/accounts.yaml' } }),
+      /does not expand specifiers/,
+    )
+  })
+
   it('refuses a repository inside the copy that it would store', () => {
+    assert.throws(() => plan({}, { repository: layout.backupCopy }), /would back itself up/)
     assert.throws(() => plan({}, { repository: `${layout.backupCopy}/restic` }), /would back itself up/)
     assert.ok(plan({}, { repository: `${layout.backupCopy}-restic` }).steps.length > 0)
   })
