@@ -1,6 +1,6 @@
 // Applies home/root-access.ts to every command.
 import { statSync } from 'node:fs'
-import { type ModuleHooks, registerHooks } from 'node:module'
+import type { ModuleHooks } from 'node:module'
 import { Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
@@ -80,6 +80,8 @@ async function loadLateModules(group: string): Promise<ModuleHooks> {
     import('../node/accounts/stored-access.ts'),
   ])
   if (group === 'start' || group === 'signer') await (await import('../node/preload.ts')).preloadServers()
+  // Bun lacks this export, so a static import would stop every command there.
+  const { registerHooks } = await import('node:module')
   // Node.js looks for the file of an import even if it has loaded that module already.
   return registerHooks({
     resolve: (specifier, context, next) =>
