@@ -28,6 +28,25 @@ export const corrections: readonly Correction[] = [
         '`since` was above the next height of the node that got the messages, so a resend could double them.',
     }),
   ),
+  ...[
+    { file: 'python/tests', title: 'test_makes_commits_durable_and_waits_for_locks' },
+    { file: 'test/unit/replicate/replica.test.ts', title: 'a replica makes commits durable' },
+  ].map((test) => ({
+    ...test,
+    because: 'With `synchronous = FULL` outside WAL mode, a power failure could undo a commit.',
+  })),
+  {
+    file: 'test/unit/light/start.test.ts',
+    title: 'a node of another chain does not stop the search for the start',
+    because:
+      "The other node's outage was not reported until the next attempt, so the two reports came in the other order.",
+  },
+  {
+    file: 'test/unit/sealed/reader.test.ts',
+    title: 'with a list of senders only their validly signed bids count',
+    because:
+      'It seals with an internal function and then signs. After the public `seal`, such a bid never counted.',
+  },
 ]
 
 /** A conformance case is one test for each client. */
