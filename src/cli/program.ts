@@ -132,9 +132,11 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
       if (!text.startsWith('error: ')) terminal.note(text.trimEnd())
     },
   })
-  // Servers keep running when the reader of their output goes away, and so does `send` until it has something to print.
   program.hook('preAction', async (_, command) => {
-    if (!['start', 'signer', 'blob-proxy', 'send'].includes(command.name())) terminal.endWithReader?.()
+    // Commands that print without end stop with their reader, and `send` stops at its next line and reports the rest.
+    // All others finish, because an early exit with code 0 would claim that their work is done.
+    if (['follow', 'devnet', 'simulate'].includes(command.name())) terminal.endWithReader?.()
+    else if (command.name() !== 'send') terminal.outliveReader?.()
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const named: unknown = command.getOptionValue('home')

@@ -35,6 +35,8 @@ export interface Terminal {
   endSoon?(): void
   /** Exits as soon as standard output has no reader, even if there is nothing to print. */
   endWithReader?(): void
+  /** Discards the output once it has no reader. By default, the next line ends the process. */
+  outliveReader?(): void
   /** Runs `action` when the process exits. The exit code that it returns replaces 0. */
   onExit?(action: () => number | undefined): void
   /** Makes Ctrl-C and SIGTERM exit the process instead of killing it, so that exit handlers run. */
@@ -61,10 +63,11 @@ export function processTerminal(): Terminal {
   const isFile = fstatSync(1).isFile()
   let isIncomplete = false
   let mayBeTorn = false
+  let outlivesReader = false
   const onOutputError = ({ code, message }: NodeJS.ErrnoException) => {
     isIncomplete = true
     // The reader has closed the pipe, as in `diseq … | head`.
-    if (code === 'EPIPE') return endQuietly()
+    if (code === 'EPIPE') return outlivesReader ? undefined : endQuietly()
     // The terminal hung up. Running work still shuts down gracefully.
     if (code === 'EIO' && !isFile) return
     process.stderr.write(
@@ -142,6 +145,9 @@ export function processTerminal(): Terminal {
     // Otherwise, unread output would keep the process alive.
     endSoon: () => void setTimeout(() => process.exit(), lastLinesMs).unref(),
     endWithReader: () => watchReader(endQuietly),
+    outliveReader() {
+      outlivesReader = true
+    },
     onExit(action) {
       process.once('exit', (code) => {
         const failure = action()

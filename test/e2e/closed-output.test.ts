@@ -1,9 +1,12 @@
 // Runs pipelines whose reader ends first, as shells do.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { commandFile } from '../support/command.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
+import { defer } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
 
 const command = `"${process.execPath}" "${commandFile}"`
@@ -32,6 +35,17 @@ test('every command ends quietly when its reader is gone, except an unfinished s
     ])
   assert.equal((await sending('true', 'd e f')).err, 'exit 0\n')
   assert.match((await sending('seq 10000000', '-')).err, /^diseq: interrupted. Sent up to line .*\nexit 1\n$/)
+})
+
+test('a command finishes its work after its reader is gone, and reports a failure', async (context) => {
+  // The server closes each connection only after the command has had time to notice that its reader is gone.
+  const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1')
+  defer(context, () => silent.close())
+  await once(silent, 'listening')
+  const node = `--node http://127.0.0.1:${(silent.address() as AddressInfo).port}`
+  silent.on('connection', (socket) => setTimeout(() => socket.destroy(), 2_000))
+  const pipeline = `{ ${command} block 1 ${node}; echo "exit $?" >&2; } | true`
+  assert.match((await runProgram(context, 'sh', ['-c', pipeline])).err, /^diseq: .*\nexit 1\n$/m)
 })
 
 test('a result that cannot be written is a failure', { skip: noFullDisk }, async (context) => {
