@@ -39,7 +39,7 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
 
 export function* notesOn(
   home: string,
-  { contents, owner, isRecovering, hasNewKeys, kept, missingAccountsFile }: Restored,
+  { contents, owner, isRecovering, isRecordKept, hasNewKeys, kept, missingAccountsFile }: Restored,
 ): Generator<string> {
   if (owner !== undefined) yield `The home belongs to user ${owner.name ?? owner.uid}.`
   if (kept.length > 0) yield `Kept instead of the backup's: ${kept.join(', ')}.`
@@ -51,6 +51,8 @@ export function* notesOn(
     yield `The node will trust this backup's chain. Compare the genesis hash, ${contents.genesis}, and a recent block's id with another operator's.`
   else
     yield `Make sure that the original ${program} can never start again. Revoke again any token or peer that you have revoked since the backup.`
+  if (isRecordKept)
+    yield 'The home keeps its signing record. If this key has run elsewhere since, run "diseq signing resume" before the start, or it may double-sign.'
   if (isRecovering)
     yield `A validator resumes signing once its peers have reported its previous signatures. Start the ${program}, and check with "diseq status".`
 }

@@ -61,6 +61,8 @@ export interface Restored {
   readonly owner: Owner | undefined
   /** Whether the node asks its peers what its key has signed before it signs. */
   readonly isRecovering: boolean
+  /** Whether the home had a signing record, which lacks whatever its key has signed elsewhere. */
+  readonly isRecordKept: boolean
   /** Whether neither the backup nor the home had keys, so that they were generated. */
   readonly hasNewKeys: boolean
   /** The home's files that differ from the backup's. */
@@ -100,7 +102,8 @@ async function restoreFrom(options: Options): Promise<Restored> {
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
   if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(directory, home, contents)
-  const votingKey = isUpdate ? undefined : keyToRecover(restoring)
+  const isRecordKept = !isUpdate && exists(homePaths(home).signingRecord)
+  const votingKey = isUpdate || isRecordKept ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
 
   if (!exists(home)) makeFolderSync(dirname(resolve(home)))
@@ -130,7 +133,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     giveHome(restoring)
     if (contents.database !== undefined) await syncDirectory(staging.renameToDatabase())
     const isRecovering = votingKey !== undefined
-    return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
+    return { contents, owner, isRecovering, isRecordKept, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
     await staging.remove()
     giveHome(restoring)
@@ -194,11 +197,10 @@ function votingKeyOf(home: string): PublicKey {
   return publicKeyOf(readVotingKeys(home).votingSeed)
 }
 
-/** The voting key, if it may have signed and the home has no record of that. A key from a backup always may have: a
- *  follower can have become a validator since. */
+/** The voting key, if it may have signed. A key from a backup always may have: a follower can have become a validator
+ *  since. */
 function keyToRecover({ directory, home, contents, genesis }: Restoring): PublicKey | undefined {
   const paths = homePaths(home)
-  if (exists(paths.signingRecord)) return undefined
   if ('keys/voting.seed' in contents.files) return votingKeyOf(directory)
   if (!exists(paths.votingSeed)) return undefined
   const key = votingKeyOf(home)

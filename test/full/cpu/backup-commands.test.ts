@@ -429,7 +429,10 @@ describe('diseq restore', () => {
     symlinkSync(target, paths.database)
     await refuses(/mount its disk/, 'restore', backup, '--home', home)
     mkdirSync(target)
-    assert.match(await succeeds('restore', backup, '--home', home), /Kept .*config.yaml/)
+    assert.match(
+      await succeeds('restore', backup, '--home', home),
+      /Kept .*config.yaml.*keeps its signing record.*diseq signing resume/s,
+    )
     assert.equal(loadConfig({ home, env: {} }).maxPeers, 7)
     assert.deepEqual(readFileSync(paths.signingRecord), record)
     assert.ok(lstatSync(paths.database).isSymbolicLink())
