@@ -45,9 +45,11 @@ export class RepositoryLocked extends ServiceError {}
 class WrongPassword extends ServiceError {}
 
 /** Masks up to a line's last `@`, because a password may contain any character. restic's reason for rejecting a URL is
- *  replaced, because it quotes parts of the password. */
+ *  replaced, because it quotes parts of the password. An rclone connection string loses the values of all parameters,
+ *  as in `:webdav,user=anna,pass=secret:diseq`, because each backend has other names for its secrets. */
 export function withoutPassword(text: string): string {
   return text
+    .replace(/(,\w+=)(?:'[^'\n]*'|"[^"\n]*"|[^,:\n])+/g, '$1***')
     .replace(/parse \\?"\w+:\/\/.*/g, `invalid URL; ${encodingAdvice}`)
     .replace(/(\/\/[^/:\n]*):.*@/g, '$1:***@')
 }

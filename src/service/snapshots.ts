@@ -14,6 +14,8 @@ export interface Snapshot {
   readonly tags: readonly string[]
   /** The paths that restic was told to back up. */
   readonly paths?: readonly string[]
+  /** The id of the snapshot that `restic copy` has made this one from. */
+  readonly original?: string
 }
 
 /** The node whose job is running. */
@@ -64,7 +66,11 @@ export async function snapshotToRestore(
   const latest = latestOfEachNode(candidates)
   if (unreadable === undefined) {
     const snapshot = chooseSnapshot(candidates, wanted)
-    return { snapshot, isLast: latest.includes(snapshot) && all.length >= ids.length }
+    // A node that has got a new BACKUP_ID has a latest snapshot for each id.
+    const own = latest.filter((each) => tagValue(each, peerTag) === tagValue(snapshot, peerTag))
+    const isLast =
+      own.length === 1 && own[0] === snapshot && withLaterDate(snapshot, candidates) === undefined
+    return { snapshot, isLast: isLast && all.length >= ids.length }
   }
   const others = latest.map(describeSnapshot).join(', or ')
   throw new ServiceError(
@@ -163,6 +169,16 @@ function withLaterBlocks(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot
     .at(-1)
 }
 
+/** The same node's snapshot with the latest date, if that is later than this one's and either is a copy. Each repository
+ *  numbers its snapshots from 1, so a copy's number gives no order. */
+function withLaterDate(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot | undefined {
+  return all
+    .filter((each) => nodeOf(each) === nodeOf(snapshot) && timeOf(each) > timeOf(snapshot))
+    .filter((each) => (each.original ?? snapshot.original) !== undefined)
+    .sort((a, b) => timeOf(a) - timeOf(b))
+    .at(-1)
+}
+
 /** Whether a snapshot's tags show that another node made it. A snapshot of 0.7.0 names no node, so it does not count.
  *  Nor does one with another BACKUP_ID but this node's peer id, because a node may get a new BACKUP_ID. One with this
  *  node's BACKUP_ID but other keys does count, because a copied backup.env gives two nodes one id. */
@@ -203,7 +219,7 @@ function peerIdOfSeed(seed: string): Promise<string> {
   })
 }
 
-/** The snapshot whose id starts with `wanted`, or else the latest one, if all are of one node and none has later blocks.
+/** The snapshot whose id starts with `wanted`, or else the latest one, if all are of one node and none may be later.
  *  @throws ServiceError */
 export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string): Snapshot {
   const latest = latestOfEachNode(snapshots)
@@ -211,10 +227,14 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
     wanted === undefined ? latest : snapshots.filter(({ id }) => id.startsWith(wanted.toLowerCase()))
   const [only, other] = found
   if (only !== undefined && other === undefined) {
-    const longer = wanted === undefined ? withLaterBlocks(only, snapshots) : undefined
-    if (longer === undefined) return only
+    const later = withLaterDate(only, snapshots)
+    const rival = later ?? withLaterBlocks(only, snapshots)
+    if (wanted !== undefined || rival === undefined) return only
+    const doubt = later
+      ? 'the order of snapshots that were copied from another repository is not known'
+      : "the node's last snapshot lacks blocks of an earlier one"
     throw new ServiceError(
-      `the node's last snapshot lacks blocks of an earlier one; choose with --snapshot: ${describeSnapshot(only)}, or ${describeSnapshot(longer)}`,
+      `${doubt}; choose with --snapshot: ${describeSnapshot(only)}, or ${describeSnapshot(rival)}`,
     )
   }
   if (latest.length === 0)
@@ -223,7 +243,9 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
     wanted === undefined
       ? `the repository holds backups of ${latest.length} nodes`
       : `${wanted}: not the id of one backup`
-  const choices = latest.flatMap((each) => [each, withLaterBlocks(each, snapshots) ?? []].flat())
+  const choices = latest.flatMap((each) =>
+    [each, withLaterDate(each, snapshots) ?? withLaterBlocks(each, snapshots) ?? []].flat(),
+  )
   throw new ServiceError(`${problem}; choose with --snapshot: ${choices.map(describeSnapshot).join(', or ')}`)
 }
 

@@ -31,7 +31,7 @@ import { canRedirect } from '../../../src/home/root-access.ts'
 import { Repository } from '../../../src/service/restic.ts'
 import { runScheduledBackup } from '../../../src/service/scheduled-backup.ts'
 import { settingsIn } from '../../../src/service/snapshot-files.ts'
-import { chooseSnapshot } from '../../../src/service/snapshots.ts'
+import { chooseSnapshot, snapshotToRestore } from '../../../src/service/snapshots.ts'
 import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { FakeRestic } from '../../support/fake-restic.ts'
@@ -63,6 +63,36 @@ describe('the snapshot to restore', () => {
       return { ...snapshot, tags: [...snapshot.tags, `number=${9 + at}`] }
     })
     assert.equal(chooseSnapshot([...numbered, of('unnumbered', 9, 'dan', 'dan')]).id, 's2')
+  })
+
+  it('is never guessed if the numbers of copied snapshots contradict the dates', () => {
+    const numbered = (id: string, day: number, number: number) => {
+      const snapshot = of(id, day, 'dan', 'dan')
+      return { ...snapshot, tags: [...snapshot.tags, `number=${number}`] }
+    }
+    const copied = (snapshot: ReturnType<typeof of>) => ({ ...snapshot, original: 'elsewhere' })
+    const [old, recent] = [numbered('old', 1, 5), numbered('recent', 2, 1)]
+    for (const snapshots of [
+      [copied(old), recent],
+      [old, copied(recent)],
+      [copied(old), copied(recent)],
+    ]) {
+      assert.throws(() => chooseSnapshot(snapshots), /copied .* --snapshot: old .*, or recent /)
+      assert.equal(chooseSnapshot(snapshots, 'recent').id, 'recent')
+      assert.equal(chooseSnapshot([...snapshots, numbered('next', 3, 6)]).id, 'next')
+    }
+  })
+
+  it('is not taken for the last one if its node has snapshots under another BACKUP_ID', async () => {
+    const isLast = async (otherPeer: string) => {
+      const all = [of('a', 1, 'dan', 'first'), of('b', 2, 'dan', 'second')].map((each, at) => ({
+        ...each,
+        tags: [...each.tags, `peer=${at === 0 ? 'D' : otherPeer}`],
+      }))
+      const repository = { idsOf: async () => ['a', 'b'], read: async () => JSON.stringify(all) }
+      return (await snapshotToRestore(repository as unknown as Repository, 'a')).isLast
+    }
+    assert.deepEqual([await isLast('D'), await isLast('B')], [false, true])
   })
 
   it('is never guessed if the last one lacks blocks of an earlier one', () => {
@@ -191,6 +221,24 @@ describe('a repository', () => {
           return true
         },
       )
+    }
+  })
+
+  it('names no parameter of an rclone connection string', async () => {
+    for (const value of ['Hush', 'a Hush', "'a:b,''Hush'", '"a:b,Hush"']) {
+      const remote = `:webdav,url='https://host:8443',pass=${value}:diseq`
+      for (const [failure, kept] of [
+        [`Failed to create file system for ${JSON.stringify(remote)}: 401`, /:diseq": 401$/],
+        ['wrong password or no key found', /^rclone::webdav,url=\*\*\*,pass=\*\*\*:diseq: /],
+      ] as const) {
+        const restic = new FakeRestic()
+        restic.before = () => `Fatal: ${failure}`
+        const variables = { RESTIC_REPOSITORY: `rclone:${remote}` }
+        await assert.rejects(
+          new Repository({ ...restic, variables, note: assert.fail }).read(['snapshots']),
+          ({ message }: Error) => kept.test(message) && !message.includes('Hush'),
+        )
+      }
     }
   })
 
