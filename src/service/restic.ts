@@ -44,19 +44,26 @@ const encodingAdvice = 'percent-encode any special characters in its password'
 export class RepositoryLocked extends ServiceError {}
 class WrongPassword extends ServiceError {}
 
-/** Masks up to a line's last `@`, because a password may contain any character. restic's reason for rejecting a URL is
- *  replaced, because it quotes parts of the password. An rclone connection string loses the values of all parameters,
- *  as in `:webdav,user=anna,pass=secret:diseq`, because each backend has other names for its secrets. */
-export function withoutPassword(text: string): string {
+/** Masks the parts of a URL that can hold a secret: the password, up to the line's last `@` because it may contain any
+ *  character, and the query, such as Azure's SAS token. restic's reason for rejecting a URL is replaced, because it quotes
+ *  parts of the password. */
+function withoutUrlSecrets(text: string): string {
   return text
-    .replace(/(,\w+=)(?:'[^'\n]*'|"[^"\n]*"|[^,:\n])+/g, '$1***')
     .replace(/parse \\?"\w+:\/\/.*/g, `invalid URL; ${encodingAdvice}`)
     .replace(/(\/\/[^/:\n]*):.*@/g, '$1:***@')
+    .replace(/(\/\/[^\s"?]*\?)[^\s"]*/g, '$1***')
+}
+
+/** Masks a repository's address, or a message about that repository. An rclone connection string loses the values of all
+ *  parameters, as in `:webdav,user=anna,pass=secret:diseq`, because each backend has other names for its secrets. */
+export function withoutPassword(text: string, address = text): string {
+  const parameters = /(,\w+=)(?:'[^'\n]*'|"[^"\n]*"|[^,:\n])+/g
+  return withoutUrlSecrets(address.trim().startsWith('rclone:') ? text.replace(parameters, '$1***') : text)
 }
 
 /** Stands for a repository's address in the record of backups, which the node's user can read. */
 export function repositoryIdOf({ RESTIC_REPOSITORY, RESTIC_REPOSITORY_FILE = '' }: Variables): string {
-  const address = withoutPassword(RESTIC_REPOSITORY || RESTIC_REPOSITORY_FILE).replace(/\/+$/, '')
+  const address = withoutUrlSecrets(RESTIC_REPOSITORY || RESTIC_REPOSITORY_FILE).replace(/\/+$/, '')
   return createHash('sha256').update(address).digest('hex').slice(0, 16)
 }
 
@@ -65,9 +72,9 @@ export function repositoryIdOf({ RESTIC_REPOSITORY, RESTIC_REPOSITORY_FILE = '' 
 function passwordMaskFor(address: string): (text: string) => string {
   const [, password = ''] = /\/\/[^/:]*:(.*)@/s.exec(address) ?? []
   const parts = /[/?#]/.test(password) ? password.match(/[\p{L}\p{N}]+/gu) : null
-  if (parts === null) return withoutPassword
+  if (parts === null) return (text) => withoutPassword(text, address)
   const anyPart = new RegExp(`(?<![\\p{L}\\p{N}])(${parts.join('|')})(?![\\p{L}\\p{N}])`, 'giu')
-  return (text) => withoutPassword(text).replace(anyPart, '***')
+  return (text) => withoutPassword(text, address).replace(anyPart, '***')
 }
 
 export class Repository {
@@ -192,7 +199,7 @@ export class Repository {
             return run({ RESTIC_PASSWORD_FILE: file, RESTIC_PASSWORD_COMMAND: undefined })
           })
     const outcome = await reportingWait(running, () => `restic ${args[0]} on ${address}${lastMessage}`, note)
-    const lines = linesOf(outcome.err)
+    const lines = linesOf(outcome.err).map((line) => withoutPassword(line, this.#address()))
     if (outcome.code === 0) {
       // restic skips some damage with only a warning. The lines of its subprocess are ssh's login banner.
       for (const line of lines.filter((each) => !each.startsWith('subprocess ')).slice(0, warningsMax))
@@ -215,7 +222,7 @@ export class Repository {
   }
 }
 
-/** The lines of restic's error output, without passwords. Since version 0.18, --json applies to errors too. */
+/** The lines of restic's error output. Since version 0.18, --json applies to errors too. */
 function linesOf(errorOutput: string): string[] {
   return errorOutput
     .split('\n')
@@ -223,7 +230,6 @@ function linesOf(errorOutput: string): string[] {
       line.startsWith('{') && isJson(line) ? String(JSON.parse(line).message ?? line).split('\n') : line,
     )
     .filter((line) => line.trim() !== '')
-    .map(withoutPassword)
 }
 
 /** restic's fatal error, and the line before it, which may be ssh's reason. Earlier lines may be a login banner. */

@@ -28,7 +28,7 @@ import { loadConfig } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { canRedirect } from '../../../src/home/root-access.ts'
-import { Repository } from '../../../src/service/restic.ts'
+import { Repository, repositoryIdOf } from '../../../src/service/restic.ts'
 import { runScheduledBackup } from '../../../src/service/scheduled-backup.ts'
 import { settingsIn } from '../../../src/service/snapshot-files.ts'
 import { chooseSnapshot, snapshotToRestore } from '../../../src/service/snapshots.ts'
@@ -240,6 +240,25 @@ describe('a repository', () => {
         )
       }
     }
+  })
+
+  it("names neither a URL's query nor a password that resembles a parameter", async () => {
+    for (const [address, failure, shown] of [
+      ['azure:c:/', 'Head "https://host/c?sig=Hush&sp=r": timeout', /"https:\/\/host\/c\?\*\*\*": timeout$/],
+      ['rest:http://anna:Hush,v=4@host:8000/', 'wrong password', /^rest:http:\/\/anna:\*\*\*@host:8000\/: /],
+    ] as const) {
+      const restic = new FakeRestic()
+      restic.before = () => `Fatal: ${failure}`
+      const variables = { RESTIC_REPOSITORY: address }
+      await assert.rejects(new Repository({ ...restic, variables, note: assert.fail }).read(['ls']), {
+        message: shown,
+      })
+    }
+  })
+
+  it('has another id if its rclone parameters differ', () => {
+    const idOf = (host: string) => repositoryIdOf({ RESTIC_REPOSITORY: `rclone::sftp,host=${host}:diseq` })
+    assert.notEqual(idOf('old'), idOf('new'))
   })
 
   it('passes RESTIC_HOST only to a backup, because it would hide the snapshots of other hosts', async () => {
