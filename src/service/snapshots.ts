@@ -69,7 +69,7 @@ export async function snapshotToRestore(
     // A node that has got a new BACKUP_ID has a latest snapshot for each id.
     const own = latest.filter((each) => tagValue(each, peerTag) === tagValue(snapshot, peerTag))
     const isLast =
-      own.length === 1 && own[0] === snapshot && withLaterDate(snapshot, candidates) === undefined
+      own.length === 1 && own[0] === snapshot && possiblyLater(snapshot, candidates) === undefined
     return { snapshot, isLast: isLast && all.length >= ids.length }
   }
   const others = latest.map(describeSnapshot).join(', or ')
@@ -169,12 +169,14 @@ function withLaterBlocks(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot
     .at(-1)
 }
 
-/** The same node's snapshot with the latest date, if that is later than this one's and either is a copy. Each repository
- *  numbers its snapshots from 1, so a copy's number gives no order. */
-function withLaterDate(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot | undefined {
+/** A snapshot of the same node that may have been made after this one, although its number is lower. Each repository
+ *  numbers its snapshots from 1, so a copy's number gives no order. A copy is doubted beside any snapshot that was made
+ *  here, whatever their dates, because a clock may have been wrong. */
+function possiblyLater(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot | undefined {
+  const isCopy = (each: Snapshot) => each.original !== undefined
+  const mayBeLater = (each: Snapshot) => (isCopy(each) ? timeOf(each) > timeOf(snapshot) : isCopy(snapshot))
   return all
-    .filter((each) => nodeOf(each) === nodeOf(snapshot) && timeOf(each) > timeOf(snapshot))
-    .filter((each) => (each.original ?? snapshot.original) !== undefined)
+    .filter((each) => nodeOf(each) === nodeOf(snapshot) && mayBeLater(each))
     .sort((a, b) => timeOf(a) - timeOf(b))
     .at(-1)
 }
@@ -227,7 +229,7 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
     wanted === undefined ? latest : snapshots.filter(({ id }) => id.startsWith(wanted.toLowerCase()))
   const [only, other] = found
   if (only !== undefined && other === undefined) {
-    const later = withLaterDate(only, snapshots)
+    const later = possiblyLater(only, snapshots)
     const rival = later ?? withLaterBlocks(only, snapshots)
     if (wanted !== undefined || rival === undefined) return only
     const doubt = later
@@ -244,7 +246,7 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
       ? `the repository holds backups of ${latest.length} nodes`
       : `${wanted}: not the id of one backup`
   const choices = latest.flatMap((each) =>
-    [each, withLaterDate(each, snapshots) ?? withLaterBlocks(each, snapshots) ?? []].flat(),
+    [each, possiblyLater(each, snapshots) ?? withLaterBlocks(each, snapshots) ?? []].flat(),
   )
   throw new ServiceError(`${problem}; choose with --snapshot: ${choices.map(describeSnapshot).join(', or ')}`)
 }

@@ -65,7 +65,7 @@ describe('the snapshot to restore', () => {
     assert.equal(chooseSnapshot([...numbered, of('unnumbered', 9, 'dan', 'dan')]).id, 's2')
   })
 
-  it('is never guessed if the numbers of copied snapshots contradict the dates', () => {
+  it('is never guessed if copied snapshots leave the order in doubt', () => {
     const numbered = (id: string, day: number, number: number) => {
       const snapshot = of(id, day, 'dan', 'dan')
       return { ...snapshot, tags: [...snapshot.tags, `number=${number}`] }
@@ -74,12 +74,13 @@ describe('the snapshot to restore', () => {
     const [old, recent] = [numbered('old', 1, 5), numbered('recent', 2, 1)]
     for (const snapshots of [
       [copied(old), recent],
+      [copied({ ...old, time: of('', 3, '').time }), recent],
       [old, copied(recent)],
       [copied(old), copied(recent)],
     ]) {
       assert.throws(() => chooseSnapshot(snapshots), /copied .* --snapshot: old .*, or recent /)
       assert.equal(chooseSnapshot(snapshots, 'recent').id, 'recent')
-      assert.equal(chooseSnapshot([...snapshots, numbered('next', 3, 6)]).id, 'next')
+      assert.equal(chooseSnapshot([...snapshots, numbered('next', 4, 6)]).id, 'next')
     }
   })
 
