@@ -98,7 +98,7 @@ async function readSettings(
   await downloadPaths(repository, snapshot.id, [contentsName, settingsIndexName, 'etc/diseq'], download)
   const roots = [...foldersIn(download)].filter((path) => isRootOf(snapshot, storedPathOf(path)))
   const directory = backupAmong(roots, snapshot, download)
-  const sources = settingsIn(download, directory) ?? unindexedSettings(roots, note)
+  const sources = settingsIn(download, directory, note) ?? unindexedSettings(roots, note)
   const paths = [...sources.values()].flatMap((setting) => setting?.path ?? [])
   const elsewhere = paths.filter((path) => !exists(path)).map(storedPathOf)
   if (elsewhere.length > 0) await downloadPaths(repository, snapshot.id, elsewhere, download)

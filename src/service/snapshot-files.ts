@@ -91,9 +91,19 @@ export function hasSettingsIndex(backup: string): boolean {
 }
 
 /** The settings in a downloaded snapshot, by name. Undefined for a snapshot of 0.8.0 or earlier, or a damaged index. */
-export function settingsIn(download: string, backup: string): Map<string, Setting | null> | undefined {
-  const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8'))
-  const index: SettingsIndex | null = text !== undefined && isJson(text) ? JSON.parse(text) : null
+export function settingsIn(
+  download: string,
+  backup: string,
+  note: (text: string) => void,
+): Map<string, Setting | null> | undefined {
+  const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8')) ?? 'null'
+  if (!isJson(text)) {
+    note(
+      'Warning: the snapshot is damaged, so files in /etc/diseq may be empty or missing. Check each before the start.',
+    )
+    return undefined
+  }
+  const index: SettingsIndex | null = JSON.parse(text)
   if (index?.time === undefined || index.time !== contentsIn(backup)?.time) return undefined
   // Joining to the root first removes any `..`.
   return new Map(

@@ -14,7 +14,7 @@ export interface Snapshot {
   readonly tags: readonly string[]
   /** The paths that restic was told to back up. */
   readonly paths?: readonly string[]
-  /** The id of the snapshot that `restic copy` has made this one from. */
+  /** Set by `restic copy`, and indistinguishably by `tag` and `repair`: the id of the snapshot that this one was made from. */
   readonly original?: string
 }
 
@@ -66,10 +66,8 @@ export async function snapshotToRestore(
   const latest = latestOfEachNode(candidates)
   if (unreadable === undefined) {
     const snapshot = chooseSnapshot(candidates, wanted)
-    // A node that has got a new BACKUP_ID has a latest snapshot for each id.
-    const own = latest.filter((each) => tagValue(each, peerTag) === tagValue(snapshot, peerTag))
-    const isLast =
-      own.length === 1 && own[0] === snapshot && possiblyLater(snapshot, candidates) === undefined
+    // What looks like another node's snapshot may be this one's, under a new BACKUP_ID or from another release.
+    const isLast = latest.every((each) => each === snapshot) && !possiblyLater(snapshot, candidates)
     return { snapshot, isLast: isLast && all.length >= ids.length }
   }
   const others = latest.map(describeSnapshot).join(', or ')
@@ -169,14 +167,12 @@ function withLaterBlocks(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot
     .at(-1)
 }
 
-/** A snapshot of the same node that may have been made after this one, although its number is lower. Each repository
- *  numbers its snapshots from 1, so a copy's number gives no order. A copy is doubted beside any snapshot that was made
- *  here, whatever their dates, because a clock may have been wrong. */
+/** The same node's snapshot with the latest date, if that is later than this one's and either is a copy. Each repository
+ *  numbers its snapshots from 1, so a copy's number counts only if the dates agree. */
 function possiblyLater(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot | undefined {
-  const isCopy = (each: Snapshot) => each.original !== undefined
-  const mayBeLater = (each: Snapshot) => (isCopy(each) ? timeOf(each) > timeOf(snapshot) : isCopy(snapshot))
   return all
-    .filter((each) => nodeOf(each) === nodeOf(snapshot) && mayBeLater(each))
+    .filter((each) => nodeOf(each) === nodeOf(snapshot) && timeOf(each) > timeOf(snapshot))
+    .filter((each) => (each.original ?? snapshot.original) !== undefined)
     .sort((a, b) => timeOf(a) - timeOf(b))
     .at(-1)
 }
@@ -233,7 +229,7 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
     const rival = later ?? withLaterBlocks(only, snapshots)
     if (wanted !== undefined || rival === undefined) return only
     const doubt = later
-      ? 'the order of snapshots that were copied from another repository is not known'
+      ? 'the order of the snapshots is in doubt, because some were copied, tagged or repaired'
       : "the node's last snapshot lacks blocks of an earlier one"
     throw new ServiceError(
       `${doubt}; choose with --snapshot: ${describeSnapshot(only)}, or ${describeSnapshot(rival)}`,

@@ -87,6 +87,17 @@ test('a restore ignores the index that an earlier backup has left, as after a do
   assert.equal(readFileSync(join((await restore()).settings, 'newer'), 'utf8'), 'kept')
 })
 
+test('a restore warns if a repair has emptied the index of the settings', { skip }, async (t) => {
+  const { notes, restic, restore } = aRepository(t)
+  const { home, settings, backupCopy } = await restore()
+  await succeeds('backup', backupCopy, '--database', '--home', home)
+  write(join(backupCopy, 'settings.json'), '')
+  await restic.write(['backup', '--tag', 'diseq,node=0123456789abcdef,number=2', backupCopy, settings])
+  assert.doesNotMatch(notes.join('\n'), /damaged/)
+  await restore()
+  assert.match(notes.join('\n'), /the snapshot is damaged, so files in \S+ may be empty/)
+})
+
 test('a restore names the peers that a variable admits', { skip }, async (t) => {
   const { notes, restore } = aRepository(t)
   const peer = '12D3KooWHDM2kZA6gVrdR4r8caaSf8u2xguE3RKvAqGz54HNjqm9'

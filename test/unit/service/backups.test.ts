@@ -74,26 +74,24 @@ describe('the snapshot to restore', () => {
     const [old, recent] = [numbered('old', 1, 5), numbered('recent', 2, 1)]
     for (const snapshots of [
       [copied(old), recent],
-      [copied({ ...old, time: of('', 3, '').time }), recent],
       [old, copied(recent)],
       [copied(old), copied(recent)],
     ]) {
-      assert.throws(() => chooseSnapshot(snapshots), /copied .* --snapshot: old .*, or recent /)
+      assert.throws(() => chooseSnapshot(snapshots), /copied, .* --snapshot: old .*, or recent /)
       assert.equal(chooseSnapshot(snapshots, 'recent').id, 'recent')
       assert.equal(chooseSnapshot([...snapshots, numbered('next', 4, 6)]).id, 'next')
+      assert.equal(chooseSnapshot([...snapshots, copied(numbered('tagged', 4, 6))]).id, 'tagged')
     }
   })
 
-  it('is not taken for the last one if its node has snapshots under another BACKUP_ID', async () => {
-    const isLast = async (otherPeer: string) => {
-      const all = [of('a', 1, 'dan', 'first'), of('b', 2, 'dan', 'second')].map((each, at) => ({
-        ...each,
-        tags: [...each.tags, `peer=${at === 0 ? 'D' : otherPeer}`],
-      }))
-      const repository = { idsOf: async () => ['a', 'b'], read: async () => JSON.stringify(all) }
+  it('is not taken for the last one if its node may have snapshots under another name', async () => {
+    const isLast = async (...all: ReturnType<typeof of>[]) => {
+      const repository = { idsOf: async () => all.map(({ id }) => id), read: async () => JSON.stringify(all) }
       return (await snapshotToRestore(repository as unknown as Repository, 'a')).isLast
     }
-    assert.deepEqual([await isLast('D'), await isLast('B')], [false, true])
+    for (const first of [of('a', 2, 'dan', 'first'), of('a', 2, 'dan')])
+      assert.equal(await isLast(first, of('b', 3, 'dan', 'second')), false)
+    assert.equal(await isLast(of('a', 2, 'dan', 'first'), of('b', 1, 'dan', 'first')), true)
   })
 
   it('is never guessed if the last one lacks blocks of an earlier one', () => {
@@ -487,7 +485,10 @@ describe('the backup job', () => {
     await run()
     const stored = restic.snapshots.at(-1)?.files
     assert(stored?.has(join(large, 'keys/node.seed')) && stored.has(variables))
-    assert.equal(settingsIn('/download', large)?.get('/diseq.env')?.path, join('/download', variables))
+    assert.equal(
+      settingsIn('/download', large, assert.fail)?.get('/diseq.env')?.path,
+      join('/download', variables),
+    )
   })
 
   it('removes nothing if its variables were edited after systemd had read them', async (t) => {
