@@ -149,9 +149,14 @@ const chapters: Chapters = {
     await anna.type('systemctl stop diseq-backup.path; echo export DISEQ_PEX=off >> /etc/diseq/diseq.env')
     await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env, line 2: systemd ignores…')
     await anna.type(`sed -i /export/d /mnt/large/node.env; systemctl stop diseq
-      echo Environment=DISEQ_POOL_MAX_BYTES=100000000 > /etc/systemd/system/diseq.service.d/no-section.conf`)
+      echo Environment=DISEQ_POOL_MAX_BYTES=100000000 > /etc/systemd/system/diseq.service.d/pool.conf`)
+    await anna.type('! diseq service install', 'diseq: …/pool.conf: systemd ignores its Environment=…')
+    // The installation does not interpret UnsetEnvironment=, so only the running node can show the difference.
+    await anna.type(
+      `sed -i '1i [Service]\\nUnsetEnvironment=DISEQ_POOL_MAX_BYTES' /etc/systemd/system/diseq.service.d/pool.conf`,
+    )
     await anna.type('! diseq service install', 'diseq: the node runs with other settings …poolMaxBytes…')
-    await anna.type('rm /etc/systemd/system/diseq.service.d/no-section.conf; systemctl daemon-reload')
+    await anna.type('rm /etc/systemd/system/diseq.service.d/pool.conf; systemctl daemon-reload')
   },
 
   async 'systemd reads each environment file as DISEQ does'(story) {
