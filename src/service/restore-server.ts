@@ -1,4 +1,5 @@
 // Restores a home and the server's settings from a snapshot in a restic repository. It starts nothing.
+import { randomUUID } from 'node:crypto'
 import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { readAccountsFile } from '../home/accounts-file.ts'
@@ -13,6 +14,7 @@ import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, realPathOf, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { subdirectoriesTo, units } from './layout.ts'
+import { namesIn } from './optional-files.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { type Password, Repository } from './restic.ts'
@@ -77,8 +79,10 @@ export async function restoreServer(options: Options): Promise<Restored> {
   const release = restrictRoot(home, 'root', [])
   // On the database's disk, the restore takes the downloaded files by hard links.
   const staging = new StagingDirectory(home, '.download')
+  // The restic of a killed restore may still be running, and must not write to the files of this one.
+  const name = randomUUID()
   try {
-    return await staging.fill((path) => restoreSnapshot(repository, saved, join(path, 'files'), options))
+    return await staging.fill((path) => restoreSnapshot(repository, saved, join(path, name), options))
   } finally {
     await staging.remove().finally(release)
   }
@@ -211,6 +215,10 @@ function linkDatabase(home: string, directory: string): void {
   if (homePaths(home).database === target) return
   if (!exists(dirname(resolve(directory))))
     throw new ServiceError(`${dirname(resolve(directory))}: no such directory; mount its disk`)
+  if (namesIn(target).length > 0)
+    throw new ServiceError(
+      `${target}: already holds files; choose another --database-dir, or move them aside`,
+    )
   if (lstatSync(link, { throwIfNoEntry: false }) !== undefined)
     throw new ServiceError(`${link}: already exists; remove it, or omit --database-dir`)
   makeFolderSync(target, 0o700)

@@ -245,14 +245,9 @@ async function restoreFrom(options: RestoreOptions, context: Context, system: Sy
   })
   const { time, database = null } = restored.contents
   const { revived, lines } = await revivedAccess(home)
-  if (json)
-    return terminal.print(
-      JSON.stringify({ home, time, database, isRecovering: restored.isRecovering, revived }),
-    )
-  terminal.print(
-    `Restored ${home} from the backup of ${formatTime(time)}, up to block ${database?.height ?? 0}.`,
-  )
-  for (const line of lines) terminal.print(line)
+  const summary = `Restored ${home} from the backup of ${formatTime(time)}, up to block ${database?.height ?? 0}.`
+  const result = { home, time, database, isRecovering: restored.isRecovering, revived }
+  for (const line of json ? [JSON.stringify(result)] : [summary, ...lines]) terminal.print(line)
   for (const line of notesOn(home, restored)) terminal.note(line)
   terminal.note('Then start the node and its backups with: diseq service install')
 }

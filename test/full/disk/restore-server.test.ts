@@ -21,6 +21,7 @@ import { homePaths } from '../../../src/home/home-paths.ts'
 import { randomKeys, writeKeys } from '../../../src/home/keys.ts'
 import { variablesIn } from '../../../src/service/environment-file.ts'
 import { layoutOf, restoreServer, systemOf } from '../../../src/service/index.ts'
+import { namesIn } from '../../../src/service/optional-files.ts'
 import { Repository } from '../../../src/service/restic.ts'
 import { checkRepository } from '../../../src/service/snapshot-files.ts'
 import { succeeds } from '../../support/backups.ts'
@@ -201,6 +202,33 @@ test("only the node's own files are ever downloaded beside the database", { skip
     further,
   ])
   assert.equal(readFileSync(join((await restoreWatched()).settings, 'app.token'), 'utf8'), 'hush')
+})
+
+test('each restore downloads to another path, which no earlier restic can write to', { skip }, async (t) => {
+  const { restore } = aRepository(t)
+  const names = new Set<string>()
+  const watch = (home: string) => {
+    for (const name of namesIn(join(home, 'database.download'))) names.add(name)
+  }
+  for (const _ of [1, 2]) await restore({}, undefined, undefined, watch)
+  assert.equal(names.size, 2)
+})
+
+test("a refused database directory leaves no symlink to another node's database", { skip }, async (t) => {
+  const { address, restore } = aRepository(t)
+  const [{ home: databaseDir }, root] = [await restore(), tempDir(t)]
+  const server = {
+    system: systemOf(process.env, root),
+    env: { RESTIC_CACHE_DIR: tempDir(t) },
+    home: join(root, 'trial'),
+    databaseDir,
+  }
+  const source = { repository: address, password: { path: 'password', bytes: Buffer.from(password) } }
+  await assert.rejects(
+    restoreServer({ ...server, ...source, note: assert.fail, onProgress: () => undefined }),
+    /database: already holds files/,
+  )
+  assert.deepEqual(readdirSync(server.home), [])
 })
 
 test("a home with another node's keys gets none of the snapshot's settings", { skip }, async (t) => {
