@@ -5,7 +5,10 @@ import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { explain } from '../../../src/cli/errors.ts'
 import { processTerminal } from '../../../src/cli/terminal.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
+import { writeLastBackup } from '../../../src/home/backup/last-backup.ts'
+import { variablesIn } from '../../../src/service/environment-file.ts'
 import { type System, systemOf } from '../../../src/service/index.ts'
+import { repositoryIdOf } from '../../../src/service/restic.ts'
 
 const real = systemOf(process.env, process.cwd())
 const processId = 'var/lib/diseq/node.pid'
@@ -14,8 +17,13 @@ const system: System = {
   ...real,
   run(command, variables, listeners) {
     const line = command.join(' ')
-    if (command[0] === 'restic' || line === 'systemctl restart diseq-backup.service')
-      return real.run(command, variables, listeners)
+    const isBackup = line === 'systemctl restart diseq-backup.service'
+    // A machine that skips its backups for speed still needs the record, without which the command fails.
+    if (isBackup && existsSync('.no-backups')) {
+      const repositoryId = repositoryIdOf(variablesIn(readFileSync('etc/diseq/backup.env', 'utf8')))
+      writeLastBackup('var/lib/diseq', { time: Date.now(), hasSucceeded: true, repositoryId })
+    }
+    if (command[0] === 'restic' || isBackup) return real.run(command, variables, listeners)
     if (command[0] === 'getent') return answer(`${command[2]}:x:${process.getuid?.()}:${process.getgid?.()}:`)
     // The machine gives its node ports that no file names, so the command must not compare the settings.
     if (line === 'systemctl restart diseq.service') rmSync('var/lib/diseq/node.settings', { force: true })
