@@ -1267,10 +1267,8 @@ Nodes of release 0.7.0 and earlier:
       has no quorum and knows of later blocks: { isReady: false, reasonCode: no-quorum, isBehind: true }
     steps:
       - set: { a: { height: 2, status: { isReady: false, reasonCode: no-validators } }, b: { height: 2, status: $value } }
-      - { read: { namespace: orders/eu, to: latest }, as: reading }
-      - pauseMs: 1000
-      - set: { b: { height: 5, status: {} } }
-      - { await: reading, yields: [b1, b2, b3, b4, b5] }
+      - { on: b reports, time: 3, do: [set: { b: { height: 5, status: {} } }] }
+      - { read: { namespace: orders/eu, to: latest }, yields: [b1, b2, b3, b4, b5] }
 
   - title: a consumer still waits for the latest block after a node that was catching up $name
     client: { nodes: [a, b], hasGenesis: true }
@@ -1279,12 +1277,9 @@ Nodes of release 0.7.0 and earlier:
       was replaced by one with fewer blocks: { height: 1, status: {} }
     steps:
       - set: { a: { height: 2 }, b: { height: 3, status: { isReady: false, reasonCode: catching-up } } }
-      - { read: { namespace: orders/eu, to: latest }, as: reading }
-      - pauseMs: 1000
-      - set: { b: $value }
-      - pauseMs: 1000
-      - set: { b: { height: 5, status: {} } }
-      - { await: reading, yields: [b1, b2, b3, b4, b5] }
+      - { on: b reports, time: 3, do: [set: { b: $value }] }
+      - { on: b reports, time: 6, do: [set: { b: { height: 5, status: {} } }] }
+      - { read: { namespace: orders/eu, to: latest }, yields: [b1, b2, b3, b4, b5] }
 
   - title: a consumer finds the latest block although a node is catching up, if $name
     client: { nodes: [b, a], hasGenesis: true }
