@@ -222,9 +222,10 @@ export class Repository {
   }
 }
 
-/** The lines of restic's error output. Since version 0.18, --json applies to errors too. */
+/** The lines of restic's error output, without Go's stack frames. Since version 0.18, --json applies to errors too. */
 function linesOf(errorOutput: string): string[] {
   return errorOutput
+    .replace(/^\S+\n\t.*\.(go|s):\d+$/gm, '')
     .split('\n')
     .flatMap((line) =>
       line.startsWith('{') && isJson(line) ? String(JSON.parse(line).message ?? line).split('\n') : line,

@@ -249,5 +249,5 @@ async function restoreFrom(options: RestoreOptions, context: Context, system: Sy
   const result = { home, time, database, isRecovering: restored.isRecovering, revived }
   for (const line of json ? [JSON.stringify(result)] : [summary, ...lines]) terminal.print(line)
   for (const line of notesOn(home, restored)) terminal.note(line)
-  terminal.note('Then start the node and its backups with: diseq service install')
+  terminal.note(`Then start the node and its backups with: diseq service install --home ${shellWord(home)}`)
 }

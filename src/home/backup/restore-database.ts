@@ -1,5 +1,14 @@
 // Builds a database from a backup's, which stays as it is.
-import { closeSync, createReadStream, lstatSync, mkdirSync, openSync, type Stats } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  type Stats,
+} from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import {
@@ -54,6 +63,8 @@ export async function restoreDatabase(restoring: Restoring, to: string): Promise
       try {
         if (sharedName.test(name) && mayLink(stats, owner)) shareFile(descriptor, join(to, name), [path])
         else copyFile(descriptor, join(to, name))
+        // A copy is synced, but a linked file may be in memory only, because neither restic nor cp syncs what it writes.
+        if (fstatSync(descriptor).nlink > stats.nlink) fsyncSync(descriptor)
       } finally {
         closeSync(descriptor)
       }

@@ -411,6 +411,20 @@ describe('diseq restore', () => {
     await succeeds('check', '--home', restored)
   })
 
+  it('syncs the files that it links, which a download may have left in memory', async (t) => {
+    const { backup, restored, save, restoring } = await aHome(t)
+    await save('--database')
+    const [synced, { fsyncSync }] = [new Set<number>(), fs]
+    replaceFs(t, 'fsyncSync', (descriptor: number) => {
+      synced.add(fs.fstatSync(descriptor).ino)
+      fsyncSync(descriptor)
+    })
+    await succeeds(...restoring)
+    const { ino } = lstatSync(join(backup, aTableIn(backup)))
+    assert.equal(lstatSync(join(restored, aTableIn(backup))).ino, ino)
+    assert(synced.has(ino))
+  })
+
   it('recovers the signatures of a validator whose keys came from elsewhere', async (t) => {
     const { restored, paths, save, restoring } = await aHome(t)
     await save('--database', '--no-keys')

@@ -275,6 +275,16 @@ describe('a repository', () => {
     assert.deepEqual(hosts, ['validator-1', undefined, undefined])
   })
 
+  it('reports the error that precedes a stack trace', async () => {
+    const { restic, repository } = aRepository()
+    const frames =
+      'restorer.(*fileRestorer).run\n\trestorer/files.go:96\nruntime.goexit\n\truntime/asm_amd64.s:1594\n'
+    restic.before = () => `Unknown blob 73cf\n${frames}`
+    await assert.rejects(repository.read(['restore']), {
+      message: 'restic restore failed: Unknown blob 73cf',
+    })
+  })
+
   it("reports ssh's and restic's cause, and no login banner", async () => {
     const { restic, repository } = aRepository()
     const fatal = 'Fatal: unable to open rest:http://anna:hush@host/\nIs there a repository?'
