@@ -61,6 +61,11 @@ export function withoutPassword(text: string, address = text): string {
   return withoutUrlSecrets(address.trim().startsWith('rclone:') ? text.replace(parameters, '$1***') : text)
 }
 
+/** The repository's address, which may contain a password. */
+export function addressOf({ RESTIC_REPOSITORY: address, RESTIC_REPOSITORY_FILE: file }: Variables): string {
+  return (address || ((file && ifThere(() => readFileSync(file, 'utf8'))) ?? '')).trim()
+}
+
 /** Stands for a repository's address in the record of backups, which the node's user can read. */
 export function repositoryIdOf({ RESTIC_REPOSITORY, RESTIC_REPOSITORY_FILE = '' }: Variables): string {
   const address = withoutUrlSecrets(RESTIC_REPOSITORY || RESTIC_REPOSITORY_FILE).replace(/\/+$/, '')
@@ -143,9 +148,7 @@ export class Repository {
     } catch (error) {
       if (error instanceof WrongPassword) throw error
       // restic 0.14 would add a second master key, with which it cannot read the existing data.
-      const directory = this.#address()
-        .trim()
-        .replace(/^local:/, '')
+      const directory = addressOf(this.#options.variables).replace(/^local:/, '')
       const hasKeys = directory.startsWith('/') && namesIn(join(directory, 'keys')).length > 0
       if (hasKeys && !namesIn(directory).includes('config'))
         throw new ServiceError(
@@ -171,16 +174,10 @@ export class Repository {
     return true
   }
 
-  /** May contain a password. */
-  #address(): string {
-    const { RESTIC_REPOSITORY: address, RESTIC_REPOSITORY_FILE: file } = this.#options.variables
-    return address || ((file && ifThere(() => readFileSync(file, 'utf8'))) ?? '')
-  }
-
   async #run(args: readonly string[], onLine?: (line: string) => void): Promise<string> {
     const { system, variables, password, note } = this.#options
     const address = withoutPassword(variables.RESTIC_REPOSITORY ?? variables.RESTIC_REPOSITORY_FILE ?? '')
-    const mask = passwordMaskFor(this.#address())
+    const mask = passwordMaskFor(addressOf(variables))
     let lastMessage = ''
     const onErrorLine = (line: string) => {
       lastMessage = `: ${mask(line)}`
@@ -199,7 +196,7 @@ export class Repository {
             return run({ RESTIC_PASSWORD_FILE: file, RESTIC_PASSWORD_COMMAND: undefined })
           })
     const outcome = await reportingWait(running, () => `restic ${args[0]} on ${address}${lastMessage}`, note)
-    const lines = linesOf(outcome.err).map((line) => withoutPassword(line, this.#address()))
+    const lines = linesOf(outcome.err).map((line) => withoutPassword(line, addressOf(variables)))
     if (outcome.code === 0) {
       // restic skips some damage with only a warning. The lines of its subprocess are ssh's login banner.
       for (const line of lines.filter((each) => !each.startsWith('subprocess ')).slice(0, warningsMax))

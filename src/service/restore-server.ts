@@ -13,7 +13,7 @@ import { forChildProcess } from '../storage/identity.ts'
 import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, realPathOf, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
-import { subdirectoriesTo, units } from './layout.ts'
+import { subdirectoriesTo } from './layout.ts'
 import { namesIn } from './optional-files.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
@@ -28,9 +28,8 @@ import {
 } from './snapshot-files.ts'
 import { describeSnapshot, isRootOf, type Snapshot, snapshotToRestore } from './snapshots.ts'
 import { takeStep } from './steps.ts'
-import { surveyInstalled } from './survey.ts'
+import { servedHomeOf, surveyInstalled } from './survey.ts'
 import { inPrivateDirectory, ServiceError, type System, type Variables } from './system.ts'
-import { directivesOf, variablesOfUnit } from './unit-syntax.ts'
 
 interface Options {
   readonly system: System
@@ -258,11 +257,10 @@ function unindexedSettings(roots: readonly string[], note: Options['note']): Map
  *  @returns false if the server's settings are another home's. */
 function restoreSettings({ settings: sources, isLast }: Saved, options: Options): boolean {
   const { system, home, repository, password, note } = options
-  const { layout, variables, files } = surveyInstalled(system)
+  const installed = surveyInstalled(system)
+  const { layout, files } = installed
   const { settings, backupVariables } = layout
-  // If a container runs the node, only the backup's unit names the home.
-  const ofBackup = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup))))
-  const served = variables.DISEQ_HOME ?? ofBackup.DISEQ_HOME
+  const served = servedHomeOf(installed)
   if (served !== undefined && exists(homePaths(served).genesis) && realPathOf(served) !== realPathOf(home)) {
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
     return false

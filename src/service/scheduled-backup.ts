@@ -17,7 +17,7 @@ import { suggestion } from '../util/spelling.ts'
 import { firstFaultIn, variablesIn } from './environment-file.ts'
 import { units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
-import { Repository, repositoryIdOf } from './restic.ts'
+import { addressOf, Repository, repositoryIdOf } from './restic.ts'
 import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
 import { removeOldSnapshots, storeSnapshot } from './snapshots.ts'
 import { mountsFor } from './survey.ts'
@@ -164,7 +164,7 @@ async function copyHome({ env, home, others, print }: Job, directory: string) {
   const settings = loadSettings({ home, env })
   const options = { hasKeys: true, hasDatabase: true, onProgress: () => undefined, onWarning: print }
   const contents = await backUp({ home, directory, settings, ...options })
-  requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
+  requireRoom(addressOf(env), home, directory)
   const [id, formerPeerIds] = [env.BACKUP_ID || undefined, settings.config.denylist]
   return {
     files: prepareFiles(directory, contents, others),

@@ -178,6 +178,12 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   }
 }
 
+/** The home that this server's service runs or backs up. If a container runs the node, only the backup's unit names it. */
+export function servedHomeOf({ layout, files, variables }: Installed): string | undefined {
+  const ofBackup = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup))))
+  return variables.DISEQ_HOME ?? ofBackup.DISEQ_HOME
+}
+
 function directivesWithDropIns(unit: string): Directive[] {
   const dropIns = namesIn(`${unit}.d`).filter((name) => name.endsWith('.conf'))
   return [unit, ...dropIns.map((name) => join(`${unit}.d`, name))].flatMap((path) =>

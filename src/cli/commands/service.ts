@@ -16,6 +16,7 @@ import {
   restoreServer,
   runScheduledBackup,
   type System,
+  servedHomeOf,
   serviceUser,
   shippedFiles,
   survey,
@@ -173,9 +174,9 @@ async function install(options: InstallOptions, context: Context, system: System
 }
 
 /** A server has one service, which must not move to another home by accident. @throws UsageError */
-function homeOf({ home }: Options, { layout, variables }: Installed): string {
-  const installed = variables.DISEQ_HOME
-  if (home === undefined) return resolve(installed ?? layout.home)
+function homeOf({ home }: Options, server: Installed): string {
+  const installed = servedHomeOf(server)
+  if (home === undefined) return resolve(installed ?? server.layout.home)
   if (installed === undefined || !isHome(installed) || !isHome(home)) return resolve(home)
   if (realpathSync(installed) === realpathSync(home)) return resolve(installed)
   throw new UsageError(
@@ -232,9 +233,7 @@ async function carryOut(
 async function restoreFrom(options: RestoreOptions, context: Context, system: System): Promise<void> {
   const { terminal } = context
   requireSystem(system, options, context, { needsSystemd: false })
-  const home = resolve(
-    options.home ?? surveyInstalled(system).variables.DISEQ_HOME ?? layoutOf(system.root).home,
-  )
+  const home = resolve(options.home ?? servedHomeOf(surveyInstalled(system)) ?? layoutOf(system.root).home)
   const { resticRepository: repository, snapshot, databaseDir, json } = options
   const restored = await restoreServer({
     ...{ system, home, repository, snapshot, databaseDir },

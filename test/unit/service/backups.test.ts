@@ -584,6 +584,9 @@ describe('the backup job', () => {
     truncateSync(large, blocks * bsize)
     utimesSync(large, 1, 1)
     await assert.rejects(run(undefined, local), /repository: not enough space.*on another machine/)
+    const inFile = { RESTIC_REPOSITORY: '', RESTIC_REPOSITORY_FILE: join(folder, 'address') }
+    writeFileSync(inFile.RESTIC_REPOSITORY_FILE, `${local.RESTIC_REPOSITORY}\n`)
+    await assert.rejects(run(undefined, inFile), /not enough space/)
     assert.deepEqual(calls, [])
     assert.match((await readLastBackup(home))?.failure ?? '', /not enough space/)
     writeFileSync(join(snapshots, 'earlier'), '')

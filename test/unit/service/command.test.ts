@@ -110,6 +110,13 @@ test('a dry run prints the steps of the real one with their files, and changes n
   assert.equal(done.replace(/\nInstalled\..*/, ''), planned.replace(/\n {4}.*/g, ''))
 })
 
+test('the backups of a node in a container remember their home, and never move to another', async (t) => {
+  const { root, home, service } = aServer(t)
+  await service('install', '--home', home, '--no-node', ...withBackups)
+  await assert.rejects(service('install', '--home', join(root, 'net/node1')), /already runs \S+node0/)
+  assert.match(await service('install'), /diseq status --home \S+node0/)
+})
+
 test('an installation keeps its secrets private, remembers its home, and is undone without touching it', async (t) => {
   const { root, home, service, layout } = aServer(t)
   await service('install', '--home', home, ...withBackups)
