@@ -178,10 +178,11 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   }
 }
 
-/** The home that this server's service runs or backs up. If a container runs the node, only the backup's unit names it. */
-export function servedHomeOf({ layout, files, variables }: Installed): string | undefined {
-  const ofBackup = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup))))
-  return variables.DISEQ_HOME ?? ofBackup.DISEQ_HOME
+/** The home that this server's service runs or backs up. If a container runs the node, only the job's variables name it. */
+export function servedHomeOf({ layout, files, variables, backupFiles }: Installed): string | undefined {
+  const ofUnit = variablesOfUnit(directivesWithDropIns(layout.unit(units.backup)))
+  const ofFiles = backupFiles.map((path) => variablesIn(files.get(path)))
+  return variables.DISEQ_HOME ?? Object.assign(ofUnit, ...ofFiles).DISEQ_HOME
 }
 
 function directivesWithDropIns(unit: string): Directive[] {

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import type { Layout } from './layout.ts'
 import { ifThere, namesIn } from './optional-files.ts'
 import { ServiceError, type System } from './system.ts'
-import { type Directive, directivesOf, variablesOfUnit } from './unit-syntax.ts'
+import { type Directive, directivesOf, hasIgnoredWord, variablesOfUnit } from './unit-syntax.ts'
 
 export interface UnitSources {
   /** The file from which systemd has loaded the unit, if the installation's unit would hide it. */
@@ -61,6 +61,12 @@ export function requireNoneCancelled(
         `${path}: systemd ignores its ${ignored.key}=; put that below a line "[Service]", and repeat this command`,
       )
   }
+  // A planned drop-in has the lines that it adopts from the unit.
+  for (const [path, text] of [...dropIns, ...Array.from(planned.values(), (each) => [unit, each])])
+    if (hasIgnoredWord(directivesOf(text)))
+      throw new ServiceError(
+        `${path}: systemd splits Environment= at spaces, and ignores a part of it; write Environment="NAME=value" with the quotes, and repeat this command`,
+      )
   for (const [ours, ourText] of planned)
     for (const [path, text] of dropIns) {
       if (planned.has(path) || basename(path) > basename(ours)) continue

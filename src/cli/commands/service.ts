@@ -180,7 +180,7 @@ function homeOf({ home }: Options, server: Installed): string {
   if (installed === undefined || !isHome(installed) || !isHome(home)) return resolve(home)
   if (realpathSync(installed) === realpathSync(home)) return resolve(installed)
   throw new UsageError(
-    `the service already runs ${installed}, not ${home}; to replace it, run "diseq service uninstall" first, and remove that home from any drop-in or environment file`,
+    `the service already runs ${installed}, not ${home}; to replace it, first stop its node for good, run "diseq service uninstall", and remove that home from any drop-in or environment file`,
   )
 }
 

@@ -117,6 +117,13 @@ test('the backups of a node in a container remember their home, and never move t
   assert.match(await service('install'), /diseq status --home \S+node0/)
 })
 
+test('backups that were set up by hand never move to another home either', async (t) => {
+  const { root, home, service, layout } = aServer(t)
+  mkdirSync(join(root, 'etc/systemd/system'), { recursive: true })
+  writeFileSync(layout.unit('diseq-backup.service'), `[Service]\nEnvironment="DISEQ_HOME=${home}"\n`)
+  await assert.rejects(service('install', '--home', join(root, 'net/node1')), /already runs .*node0/)
+})
+
 test('an installation keeps its secrets private, remembers its home, and is undone without touching it', async (t) => {
   const { root, home, service, layout } = aServer(t)
   await service('install', '--home', home, ...withBackups)
