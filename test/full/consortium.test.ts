@@ -158,7 +158,8 @@ test('a consortium gets through its first year, and nobody else gets in', {
     async () => {
       await server.machine.close()
       await server.type('diseq start --home /var/lib/diseq --permissioned off')
-      assert.equal((await consortium.dial('07'.repeat(32), [server]))[0]?.peer, 'admitted')
+      const [attempt] = await consortium.dial('07'.repeat(32), [server])
+      assert.equal(attempt?.peer, 'admitted', consortium.refusals)
       const other = consortium.members.map((name) => consortium.server(name)).find((each) => each !== server)
       await other?.type('diseq status --home /var/lib/diseq', 'DiseqValidatorOpen: … not closed: …')
     },

@@ -187,6 +187,11 @@ export class Consortium {
     })
   }
 
+  /** Why the outsider's last attempts have failed. */
+  get refusals(): string {
+    return this.#outsider.err.split('\n').slice(-3).join('\n')
+  }
+
   async #assertClosed(servers: readonly Server[]): Promise<void> {
     for (const seed of this.outside.nodeSeeds)
       for (const [index, attempt] of (await this.dial(seed, servers)).entries())

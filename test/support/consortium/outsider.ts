@@ -31,9 +31,12 @@ async function connect(node: Peer, address: string): Promise<Attempt['peer']> {
   const signal = AbortSignal.timeout(timeoutMs)
   try {
     const connection = await node.dial(multiaddr(`/ip4/${address}/tcp/9080`), { signal, force: true })
-    await node.services.identify.identify(connection, { signal }).finally(() => connection.close())
+    // A node drops a peer that sends no status, so the close may fail. That must not turn an admission into a refusal.
+    const close = () => connection.close().catch(() => undefined)
+    await node.services.identify.identify(connection, { signal }).finally(close)
     return 'admitted'
   } catch (error) {
+    process.stderr.write(`${address}: ${error}\n`)
     return signal.aborted || String(error).includes('ECONNREFUSED') ? 'down' : 'refused'
   }
 }
