@@ -31,7 +31,9 @@ function firstEntryOf(file: string): Entry {
     const fault = faultOfLine(line)
     return { text: line, ...(fault !== undefined && { fault }) }
   }
-  if (/^["']/.test(unquoted)) return { text, fault: 'a quote is not closed' }
+  // A quote that was left open runs on to the next one, which hides the variables in between.
+  if (/^["']/.test(unquoted) || /\n[ \t]*(DISEQ|BACKUP|RESTIC)_\w+=/.test(quotedParts))
+    return { text, fault: 'a quote is not closed' }
   if (/[^\P{Cc}\t\r\n]|\ufffd/u.test(text))
     return { text, fault: 'systemd reads only UTF-8 text without control characters' }
   const parts = Array.from(quotedParts.matchAll(new RegExp(quoted, 'g')), ([part]) => unquote(part.trim()))

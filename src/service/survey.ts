@@ -252,7 +252,10 @@ export async function survey(system: System, home: string, userName: string): Pr
       ),
     unitSources: new Map(
       await Promise.all(
-        shippedUnits.map(async (name) => [name, await sourcesOf(system, layout, name)] as const),
+        shippedUnits.map(
+          async (name) =>
+            [name, await sourcesOf(system, layout, join(packageFolder, 'config/systemd', name))] as const,
+        ),
       ),
     ),
     linkedSettings: inSettings.filter(isSymlink),

@@ -4,11 +4,13 @@ import { basename, join } from 'node:path'
 import type { Layout } from './layout.ts'
 import { ifThere, namesIn } from './optional-files.ts'
 import { ServiceError, type System } from './system.ts'
-import { type Directive, directivesOf, hasIgnoredWord, variablesOfUnit } from './unit-syntax.ts'
+import { type Directive, directivesOf, variablesOfUnit } from './unit-syntax.ts'
 
 export interface UnitSources {
   /** The file from which systemd has loaded the unit, if the installation's unit would hide it. */
   readonly shadowed: string | undefined
+  /** The file and number of an operator's line that systemd ignores in whole or in part. */
+  readonly ignored: string | undefined
   /** The text of each drop-in, by its path. */
   readonly dropIns: ReadonlyMap<string, string>
 }
@@ -23,8 +25,10 @@ const unorderedKeys = [
   'After',
 ]
 
-/** Asks systemd, because it loads units and drop-ins from many directories. It may not have seen a new drop-in yet. */
-export async function sourcesOf(system: System, layout: Layout, name: string): Promise<UnitSources> {
+/** Asks systemd, because it loads units and drop-ins from many directories. It may not have seen a new drop-in yet.
+ *  @param shipped the path of the package's unit. */
+export async function sourcesOf(system: System, layout: Layout, shipped: string): Promise<UnitSources> {
+  const name = basename(shipped)
   const show = async (property: string) =>
     (await system.run(['systemctl', 'show', `--property=${property}`, '--value', name])).out.trim()
   const realPathOf = (path: string) => ifThere(() => realpathSync(path))
@@ -36,37 +40,47 @@ export async function sourcesOf(system: System, layout: Layout, name: string): P
   ].filter((path) => path.endsWith('.conf'))
   return {
     shadowed: isShadowed ? fragment : undefined,
+    ignored: await ignoredLineOf(system, realPathOf(unit) === undefined ? shipped : unit, {
+      paths: [unit, ...paths].filter((path) => path !== layout.generated(name)),
+      shippedText: readFileSync(shipped, 'utf8'),
+    }),
     dropIns: new Map(
       paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
     ),
   }
 }
 
+/** Asks systemd, which otherwise tells only the journal. Its reason is left out, because that may quote a secret. Shipped
+ *  lines do not count, because an older systemd may not know one. @param paths the files that may hold an operator's lines. */
+async function ignoredLineOf(
+  system: System,
+  unit: string,
+  { paths, shippedText }: { readonly paths: readonly string[]; readonly shippedText: string },
+): Promise<string | undefined> {
+  const { err } = await system.run(['systemd-analyze', 'verify', '--man=no', unit])
+  const shippedLines = shippedText.split('\n')
+  for (const [, path = '', number] of err.matchAll(/^(\/.*?):(\d+): .*ignoring/gim)) {
+    if (!paths.includes(path)) continue
+    const line = readFileSync(path, 'utf8').split('\n')[Number(number) - 1] ?? ''
+    if (path !== unit || !shippedLines.includes(line)) return `${path}, line ${number}`
+  }
+  return undefined
+}
+
 /** @param planned the text of each drop-in of the installation's own, by its path. @throws ServiceError */
 export function requireNoneCancelled(
   unit: string,
-  { shadowed, dropIns }: UnitSources,
+  { shadowed, ignored, dropIns }: UnitSources,
   planned: ReadonlyMap<string, string>,
 ): void {
   if (shadowed !== undefined)
     throw new ServiceError(
       `${shadowed}: the installed unit would hide this one; move it to ${unit}, and repeat this command`,
     )
-  for (const [path, text] of dropIns) {
-    const ignored = directivesOf(text).find(
-      ({ section, key }) => key.startsWith('Environment') && section !== 'Service',
+  if (ignored !== undefined)
+    throw new ServiceError(
+      `${ignored}: systemd ignores all or part of this line; "systemd-analyze verify ${basename(unit)}" says why`,
     )
-    if (ignored !== undefined)
-      throw new ServiceError(
-        `${path}: systemd ignores its ${ignored.key}=; put that below a line "[Service]", and repeat this command`,
-      )
-  }
-  // A planned drop-in has the lines that it adopts from the unit.
-  for (const [path, text] of [...dropIns, ...Array.from(planned.values(), (each) => [unit, each])])
-    if (hasIgnoredWord(directivesOf(text)))
-      throw new ServiceError(
-        `${path}: systemd splits Environment= at spaces, and ignores a part of it; write Environment="NAME=value" with the quotes, and repeat this command`,
-      )
   for (const [ours, ourText] of planned)
     for (const [path, text] of dropIns) {
       if (planned.has(path) || basename(path) > basename(ours)) continue

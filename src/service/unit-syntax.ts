@@ -7,8 +7,6 @@ export interface Directive {
   readonly value: string
 }
 
-const assignment = /^(\w+)=(.*)$/
-
 export function directivesOf(text = ''): Directive[] {
   const directives: Directive[] = []
   let section = ''
@@ -37,23 +35,16 @@ export function listOf(directives: readonly Directive[], key: string): string[] 
 
 /** The variables that a unit's `Environment=` lines set. */
 export function variablesOfUnit(directives: readonly Directive[]): Record<string, string> {
+  const words = listOf(directives, 'Environment').flatMap(
+    (value) => value.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? [],
+  )
   return Object.fromEntries(
-    environmentWordsOf(directives).flatMap((word) => {
-      const [, name, value = ''] = assignment.exec(word) ?? []
+    words.flatMap((word) => {
+      const assignment = word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2').replaceAll('%%', '%')
+      const [, name, value = ''] = /^(\w+)=(.*)$/.exec(assignment) ?? []
       return name === undefined ? [] : [[name, value]]
     }),
   )
-}
-
-/** systemd ignores a word that is no assignment, such as the `b` in `Environment=LIST=a, b`. */
-export function hasIgnoredWord(directives: readonly Directive[]): boolean {
-  return environmentWordsOf(directives).some((word) => !assignment.test(word))
-}
-
-function environmentWordsOf(directives: readonly Directive[]): string[] {
-  return listOf(directives, 'Environment')
-    .flatMap((value) => value.match(/(?:"(?:\\.|[^"\\])*"|'[^']*'|[^\s"'])+/g) ?? [])
-    .map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2').replaceAll('%%', '%'))
 }
 
 /** The absolute paths that a unit's command passes as `--home` and `--accounts-file`, by their variables' names. */

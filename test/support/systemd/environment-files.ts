@@ -23,6 +23,7 @@ export const misreadFiles: readonly (readonly [string, RegExp])[] = [
   ['B=1\nexport A=hush\n', /^f, line 2: .*"export"/],
   ['\ufeffA=hush\r\n', /line 1: .*byte order mark/],
   ['B="1\n2"\r\nA: hush\n', /line 3: systemd ignores this line/],
+  ['B="hush\nBACKUP_FORGET="off"\n', /line 1: a quote is not closed/],
   ['set A=hush\n', /line 1: systemd ignores/],
   ['A-B=hush\n', /line 1: systemd ignores/],
   ['\u00a0A=hush\n', /line 1: systemd ignores/],

@@ -39,6 +39,7 @@ function aServer(t: TestContext) {
     env: {},
     users: '',
     fragment: '',
+    complaints: '',
     isBackingUp: true,
     repository: withBackups[1],
     hasRepository: true,
@@ -51,6 +52,7 @@ function aServer(t: TestContext) {
       const line = command.join(' ')
       state.commands.push(line)
       if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
+      if (command[0] === 'systemd-analyze') return { code: 0, out: '', err: state.complaints }
       if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
       if (line.endsWith('FragmentPath --value diseq.service'))
         return { code: 0, out: state.fragment, err: '' }
@@ -102,7 +104,9 @@ test('a dry run prints the steps of the real one with their files, and changes n
   const planned = await service('install', '--home', home, ...withBackups, '--dry-run')
   assert.deepEqual([hashesIn(root), readdirSync(root)], [before, ['net']])
   assert.deepEqual(
-    state.commands.filter((line) => !/^(getent|systemctl (show|cat)|dpkg-query)/.test(line)),
+    state.commands.filter(
+      (line) => !/^(getent|systemctl (show|cat)|systemd-analyze verify|dpkg-query)/.test(line),
+    ),
     [],
   )
   assert.match(planned, /^ {4}ProtectSystem=strict$/m)
@@ -122,6 +126,25 @@ test('backups that were set up by hand never move to another home either', async
   mkdirSync(join(root, 'etc/systemd/system'), { recursive: true })
   writeFileSync(layout.unit('diseq-backup.service'), `[Service]\nEnvironment="DISEQ_HOME=${home}"\n`)
   await assert.rejects(service('install', '--home', join(root, 'net/node1')), /already runs .*node0/)
+})
+
+test("an installation refuses an operator's line that systemd ignores, without quoting it", async (t) => {
+  const { home, state, service, layout } = aServer(t)
+  await service('install', '--home', home)
+  const unit = layout.unit('diseq.service')
+  const dropIn = `${unit}.d/own.conf`
+  writeFileSync(dropIn, '[Service]\nMemoryLimit=1G\nEnvironment=A=a hush\n')
+  state.complaints = [
+    `${unit}:1: Unknown key, ignoring.`,
+    `${layout.generated('diseq.service')}:3: Unknown key, ignoring.`,
+    '/usr/lib/systemd/system/other.service:3: Unknown key, ignoring.',
+    `${dropIn}:2: Unit uses MemoryLimit=; please use MemoryMax= instead.\n`,
+  ].join('\n')
+  await service('install')
+  state.complaints += `${dropIn}:3: Invalid environment assignment, ignoring: hush\n`
+  await assert.rejects(service('install'), /own.conf, line 3: systemd ignores(?!.*hush)/)
+  writeFileSync(unit, `Mine\n${readFileSync(unit, 'utf8')}`)
+  await assert.rejects(service('install'), /diseq.service, line 1: systemd ignores/)
 })
 
 test('an installation keeps its secrets private, remembers its home, and is undone without touching it', async (t) => {

@@ -480,27 +480,11 @@ describe('the plan of an installation', () => {
     )
   })
 
-  it('refuses variables that systemd would ignore or expand', () => {
-    const dropIns = new Map([['/a.conf', 'Environment=BACKUP_FORGET=off\n']])
-    const unitSources = new Map([['diseq-backup.service', { dropIns }]])
-    assert.throws(() => plan({ unitSources }, { repository }), /a.conf: systemd ignores its Environment=/)
+  it('refuses variables that systemd would expand', () => {
     assert.throws(
       () => plan({ variables: { DISEQ_ACCOUNTS_FILE: '%E/accounts.yaml' } }),
       /does not expand specifiers/,
     )
-  })
-
-  it('refuses an Environment= line of which systemd would drop a part', () => {
-    const withLine = (line: string) => () => {
-      const dropIns = new Map([['/a.conf', `[Service]\nEnvironment=${line}\n`]])
-      plan({ unitSources: new Map([['diseq.service', { dropIns }]]) })
-    }
-    for (const line of ['DISEQ_DENYLIST=a, b', 'DISEQ_DENYLIST=a,\\\nb', 'BACKUP_FORGET = off'])
-      assert.throws(withLine(line), /a.conf: systemd splits Environment= at spaces/)
-    for (const line of ['', '"A=a, b" B=', "A='a b'", '"A=say \\"a b\\""']) withLine(line)()
-    const files = new Map([[layout.unit('diseq.service'), '[Service]\nEnvironment=DISEQ_DENYLIST=a b\n']])
-    const unitSources = new Map([['diseq.service', { dropIns: new Map() }]])
-    assert.throws(() => plan({ files, unitSources }), /diseq.service: systemd splits/)
   })
 
   it('refuses a repository inside the copy that it would store', () => {
