@@ -57,9 +57,11 @@ async function ignoredLineOf(
   unit: string,
   { paths, shippedText }: { readonly paths: readonly string[]; readonly shippedText: string },
 ): Promise<string | undefined> {
-  const { err } = await system.run(['systemd-analyze', 'verify', '--man=no', unit])
+  // The shell's SYSTEMD_* variables could colour the messages, or hide them.
+  const { err } = await system.run(['systemd-analyze', 'verify', '--man=no', unit], {})
   const shippedLines = shippedText.split('\n')
-  for (const [, path = '', number] of err.matchAll(/^(\/.*?):(\d+): .*ignoring/gim)) {
+  // After an invalid section header, systemd ignores the rest of the file without saying so.
+  for (const [, path = '', number] of err.matchAll(/^(\/.*?):(\d+): .*(?:ignoring|section header)/gim)) {
     if (!paths.includes(path)) continue
     const line = readFileSync(path, 'utf8').split('\n')[Number(number) - 1] ?? ''
     if (path !== unit || !shippedLines.includes(line)) return `${path}, line ${number}`
