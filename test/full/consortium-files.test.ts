@@ -1,4 +1,6 @@
 // A consortium that still follows the page of release 0.7.0, with mailed files and allowlists, gets the same results.
+// Its rotation needs one more command, which `deny` prints: that page denies a company whose request is signed already, and
+// no node can tell that from an expulsion, which must cover the incoming key (protocol C12).
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
@@ -22,7 +24,15 @@ test("the procedures of release 0.7.0 change a consortium's members", {
 
   await consortium.chapter(t, 'a key is rotated', async () => {
     await noteFormerKey(consortium, consortium.server('dan'))
-    await consortium.take(consortium.stepsOf('A stolen or rotated key', cast))
+    const steps = consortium.stepsOf('A stolen or rotated key', cast)
+    await consortium.take(steps.splice(0, indexOf(steps, 'access deny')))
+    const { peerId } = JSON.parse(consortium.server('dan').read('dan.json'))
+    const remedy = `diseq access allow ${peerId}`
+    for (const name of ['anna', 'ben', 'cleo']) {
+      await consortium.server(name).type('diseq access deny dan', `…run "${remedy}" on every node…`)
+      await consortium.server(name).type(remedy)
+    }
+    await consortium.take(steps.slice(1))
   })
 
   await consortium.chapter(t, 'a company is added', async () => {
