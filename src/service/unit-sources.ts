@@ -41,7 +41,10 @@ export async function sourcesOf(system: System, layout: Layout, shipped: string)
   return {
     shadowed: isShadowed ? fragment : undefined,
     ignored: await ignoredLineOf(system, realPathOf(unit) === undefined ? shipped : unit, {
-      paths: [unit, ...paths].filter((path) => path !== layout.generated(name)),
+      // A drop-in for all services comes from a package, which may target a newer systemd.
+      paths: [unit, ...paths].filter(
+        (path) => path !== layout.generated(name) && !path.includes('/service.d/'),
+      ),
       shippedText: readFileSync(shipped, 'utf8'),
     }),
     dropIns: new Map(

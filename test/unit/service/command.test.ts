@@ -39,6 +39,7 @@ function aServer(t: TestContext) {
     env: {},
     users: '',
     fragment: '',
+    dropIns: '',
     complaints: '',
     isBackingUp: true,
     repository: withBackups[1],
@@ -54,6 +55,7 @@ function aServer(t: TestContext) {
       if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
       if (command[0] === 'systemd-analyze') return { code: 0, out: '', err: state.complaints }
       if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
+      if (line.endsWith('DropInPaths --value diseq.service')) return { code: 0, out: state.dropIns, err: '' }
       if (line.endsWith('FragmentPath --value diseq.service'))
         return { code: 0, out: state.fragment, err: '' }
       if (line === 'systemctl restart diseq-backup.service' && state.isBackingUp)
@@ -134,7 +136,9 @@ test("an installation refuses an operator's line that systemd ignores, without q
   const unit = layout.unit('diseq.service')
   const dropIn = `${unit}.d/own.conf`
   writeFileSync(dropIn, '[Service]\nMemoryLimit=1G\nEnvironment=A=a hush\n')
+  state.dropIns = '/run/systemd/system/service.d/container.conf'
   state.complaints = [
+    `${state.dropIns}:2: Unknown key, ignoring.`,
     `${unit}:1: Unknown key, ignoring.`,
     `${layout.generated('diseq.service')}:3: Unknown key, ignoring.`,
     '/usr/lib/systemd/system/other.service:3: Unknown key, ignoring.',
