@@ -48,16 +48,30 @@ export class ClientSocket {
   readonly #channels = new Map<unknown, AbortController>()
   readonly #turns = new Turns()
   #channelCount = 0
+  /** Messages whose response has not been sent yet, including refusals, which no budget counts. */
+  #unanswered = 0
 
   constructor(socket: WebSocket, options: SocketOptions) {
     this.#socket = socket
     this.#options = options
-    socket.on('message', (data) => void this.#take(data))
+    socket.on('message', (data) => void this.#receive(data))
     socket.on('close', () => {
       for (const running of this.#running.values()) running.abort()
     })
     // A protocol violation or a lost connection; `close` follows.
     socket.on('error', () => undefined)
+  }
+
+  /** Stops reading from a client that does not read its responses. The limit is above `maxCalls`, so that a client whose
+   *  calls are all waiting can still cancel one. */
+  async #receive(data: RawData): Promise<void> {
+    const limit = 2 * this.#options.maxCalls
+    if (++this.#unanswered === limit) this.#socket.pause()
+    try {
+      await this.#take(data)
+    } finally {
+      if (this.#unanswered-- === limit) this.#socket.resume()
+    }
   }
 
   async #take(data: RawData): Promise<void> {
