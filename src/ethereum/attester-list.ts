@@ -14,11 +14,11 @@ import {
 } from '../client/index.ts'
 import { highestOf, survey } from '../client/reading/latest.ts'
 import {
+  type AddressBinding,
   type Attester,
   type AttesterList,
   attesterListOf,
   bytesToHex,
-  type AddressBinding,
   contentOfList,
   decodeAttesters,
   hexToBytes,
@@ -122,7 +122,7 @@ async function provenSets(trust: Trust, options: ClientOptions, call: Cancellabl
 }
 
 /** Rebuilds the list from a proven validator set and valid address bindings. A validator may have signed several
- *  bindings, so those of a retained list with the same entries are tried first. */
+ *  bindings, even for another's address. So the validators with only one are tried first, and then the retained lists. */
 function attestersOf(
   list: AttesterList<Attester>,
   { trust, set, kept }: { readonly trust: Trust; readonly set: TrustedSet; readonly kept: AttestersReply },
@@ -134,7 +134,10 @@ function attestersOf(
     const publicKey = set.set.validators[validator]?.votingKey
     return publicKey !== undefined && trust.verifySignature({ publicKey, message, signature })
   }
-  for (const { cards } of [...kept.changes, kept]) {
+  const counts = new Map<number, number>()
+  for (const { validator } of kept.cards) counts.set(validator, (counts.get(validator) ?? 0) + 1)
+  const uncancelled = kept.cards.filter(({ validator }) => counts.get(validator) === 1)
+  for (const { cards } of [{ cards: uncancelled }, ...kept.changes, kept]) {
     const named = cards
       .filter(({ address }) => addresses.has(address))
       .map(({ validator, address, card }) => ({

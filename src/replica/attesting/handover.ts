@@ -1,6 +1,7 @@
 // Tracks whether contracts still need an outgoing validator's signature (EA8).
 import type { SignedList } from '../../codec/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import type { KeptLists } from './kept-lists.ts'
 import type { AttestingOptions } from './options.ts'
 
@@ -20,9 +21,9 @@ export class Handover {
   get awaited(): SignedList | undefined {
     const { sets, keys, attestingKey } = this.#options
     if (attestingKey === undefined || sets.leftAt(keys.votingKey) === undefined) return undefined
-    const self = sets.indexOf(keys.votingKey)
+    // Only a list's addresses are signed, so a peer can attribute this one to another validator.
     const last = this.#kept.all.findLast(({ attesters }) =>
-      attesters.some(({ validator }) => validator === self),
+      attesters.some(({ address }) => equalBytes(address, attestingKey.address)),
     )
     const { powers, thresholds } = sets.newest
     const power = powers.reduce((sum, each, at) => (this.#keepers.get(at) === last ? sum + each : sum), 0)

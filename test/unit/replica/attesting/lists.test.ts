@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import type { AddressBinding, SignedList } from '../../../../src/codec/index.ts'
+import { attesterList } from '../../../../src/ethereum/index.ts'
 import { KeptLists } from '../../../../src/replica/attesting/kept-lists.ts'
 import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
 import { there } from '../../../support/proven-chain.ts'
@@ -148,6 +149,35 @@ test('EA8: an outgoing validator stays until more than f of the new validators k
   await world.start([2])
   await world.pass(90_000)
   assert.equal(world.node(0).lists.handover, undefined)
+})
+
+test("EA8: a validator that claims another's address in a signed list does not take its place", async (t) => {
+  const world = await AttestingWorld.create([1, 1, 1, 1, 0])
+  const cards = [...[0, 1, 2].map((at) => world.keyOf(at)), ...world.twoCardsOf(3)]
+  const relabelled = async () => {
+    const request = { kind: 'attesters', height: world.height, cards } as const
+    const replies = await Promise.all([0, 1, 2].map((at) => world.node(at).answer(request, world.peerId(3))))
+    const [honest, { address }] = [world.listOf([0, 1, 2]), world.keyOf(2)]
+    const card = world.chain.builder.signVote(3, 'ethereum-address', address)
+    const attesters = [...honest.attesters.slice(0, 2), { validator: 3, address, power: 1, card }]
+    return { ...honest, attesters, attestations: replies.flatMap((reply) => reply.attestations) }
+  }
+  let list: Promise<SignedList> | undefined
+  world.answering.set(3, {
+    attest: () => ({ attestations: [], declined: [3] }),
+    attesters: async () => {
+      list ??= relabelled()
+      return { cards, lists: [await list] }
+    },
+  })
+  await world.start([0, 1, 2])
+  await world.pass()
+  assert.deepEqual(world.keptBy(2), ['013'])
+  const checked = await attesterList({ ...world.clientOf(t, () => 0), trust: world.chain.trust })
+  assert.deepEqual(checked?.missing, [3])
+  await world.change([1, 1, 0, 1, 1])
+  await world.pass()
+  assert.notEqual(world.node(2).lists.handover, undefined)
 })
 
 test('a change is finished after all nodes were killed at any moment of it', async () => {
