@@ -116,7 +116,8 @@ def _arguments_at(tokens: Sequence[str], start: int) -> list[list[str]]:
             found.append([])
         else:
             found[-1].append(text)
-    return [each for each in found if each]
+    # `f(*)`, `f(ALL)` and `f(DISTINCT)` are calls without arguments.
+    return [each for each in found if each not in ([], ['*'], ['all'], ['distinct'])]
 
 
 def _is_fixed_time(db: sqlite3.Connection, name: str, arguments: Sequence[Sequence[str]]) -> bool:

@@ -88,7 +88,8 @@ function argumentsAt(tokens: readonly string[], from: number): string[][] {
     if (depth === 0 && text === ',') found.push([])
     else found.at(-1)?.push(text)
   }
-  return found.filter(({ length }) => length > 0)
+  // `f(*)`, `f(ALL)` and `f(DISTINCT)` are calls without arguments.
+  return found.filter((each) => !['', '*', 'all', 'distinct'].includes(each.join(' ')))
 }
 
 function isFixedTime(sql: Sql, name: string, all: readonly string[][]): boolean {
