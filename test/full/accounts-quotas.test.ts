@@ -59,7 +59,7 @@ test('at the end of a quota', async (t) => {
   await t.test('the blob proxy uses the node that has quota, and waits if none has', async (t) => {
     const once = { bytesPerDay: 100_000, burstBytes: 4_000 }
     await Promise.all([0, 1].map((at) => grant('proxy', once, at)))
-    const upstreams = [0, 1].map((at) => `${blobApiOf(at)}/?token=${tokenOf('proxy')}`)
+    const upstreams = ['', '%20'].map((space, at) => `${blobApiOf(at)}/?token=${space}${tokenOf('proxy')}`)
     const args = ['blob-proxy', '--json', '--listen', '127.0.0.1:0', '--upstream', ...upstreams]
     const proxy = spawn(t, process.execPath, [commandFile, ...args])
     const [, address = ''] = await proxy.waitForOutput(/"address":"(.*?)"/)

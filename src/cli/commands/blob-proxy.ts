@@ -77,7 +77,7 @@ function addUpstreams(text: string, before: readonly string[] | undefined): read
 /** A rollup's URL may have its token in `?token=`, which must not reach the log. */
 function takeUpstreamCredentials(text: string): string {
   const url = new URL(text)
-  const token = url.searchParams.get('token')
+  const token = url.searchParams.get('token')?.trim()
   if (!token?.startsWith(tokenPrefix)) return takeCredentials(text)
   url.searchParams.delete('token')
   return takeCredentials({ url: url.href, token })
