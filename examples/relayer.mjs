@@ -50,7 +50,7 @@ const [{ finalHeight: lastHeight, eraBlocks, genesisHash }] = statuses
 // On a chain with eras any validator may prune, and then keeps little more than one era.
 const allowedLag = maxLag ?? (eraBlocks ? eraBlocks / 2 : Infinity)
 if (/^0x0{38}[0-9a-f]{20}$/.test(namespace))
-  console.error('Note: an inbox omits blobs that are larger than a message, and may omit others of the same blob.Submit.')
+  console.error('Note: an inbox omits blobs above maxMessageBytes less 128 bytes (262,016 by default), and may omit others of the same blob.Submit.')
 
 const inbox = { abi: orderedInbox.abi, address: values.inbox ?? (await deploy()) }
 const chain = { abi: lightClient.abi, address: await read(inbox, 'chain') }
@@ -131,6 +131,7 @@ async function deploy() {
     (await probe(contract, 'namespaceHash')) === keccak256(toHex(namespace)) &&
     (await read(contract, 'firstHeight')) === BigInt(from) &&
     (await isLightClient(await read(contract, 'chain')))
+  const firstNonces = new Map()
   let address
   await sendAll(async (nonce) => {
     address = getContractAddress({ from: account.address, nonce: BigInt(Math.max(0, nonce - 1)) })
@@ -138,6 +139,9 @@ async function deploy() {
     const [{ bytecode }, constructorData] = (await isLightClient(address))
       ? [orderedInbox, inboxConstructorData({ lightClient: address, namespace, from })]
       : [lightClient, first.constructorData]
+    // A load-balanced RPC service may not show a contract that it has just mined, and each repeat would cost gas.
+    if (nonce > (firstNonces.get(bytecode) ?? nonce)) fail(`Ethereum does not show the new contract at ${address}: run again.`)
+    firstNonces.set(bytecode, nonce)
     return { data: concat([bytecode, toHex(constructorData)]) }
   })
   console.log(`deployed the inbox at ${address}`)

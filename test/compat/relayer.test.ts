@@ -1,7 +1,10 @@
 // examples/relayer.mjs against anvil, on a closed network whose nodes need tokens and have pruned.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { Client } from '../../src/client/index.ts'
@@ -151,6 +154,20 @@ test('the relayer', async (t) => {
     await ethereum.call('evm_setAutomine', true)
     const [, address = ''] = /inbox at (\w+)\nit starts at block/.exec(await relay([], 1, 1)) ?? assert.fail()
     inbox = ['--inbox', address]
+  })
+
+  await t.test('pays for a contract once although the RPC service does not show it', async (t) => {
+    const lagging = createServer(async (request, response) => {
+      const { id, method, params = [] } = (await json(request)) as { id: 1; method: string; params?: [] }
+      const result = method === 'eth_call' ? '0x' : await ethereum.call(method, ...params)
+      response.setHeader('content-type', 'application/json').end(JSON.stringify({ id, result }))
+    })
+    const port = await freePorts(1)
+    await once(lagging.listen(port, '127.0.0.1'), 'listening')
+    t.after(() => lagging.close())
+    const { code, err, paidCount } = await run(['--rpc', `http://127.0.0.1:${port}`])
+    assert.deepEqual([code, paidCount], [1, 1], err)
+    assert.match(err, /does not show the new contract at 0x/)
   })
 
   await t.test('names a wrong namespace and a missing token', async () => {

@@ -119,7 +119,7 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
 function noteLargeBlobs({ namespace = '', terminal }: Given): void {
   if (/^0x0{38}[0-9a-f]{20}$/.test(namespace))
     terminal.note(
-      'Note: an inbox omits blobs that are larger than a message, and may omit others of the same blob.Submit (docs/guides/ethereum.md).',
+      'Note: an inbox omits blobs above maxMessageBytes less 128 bytes (262,016 by default), and may omit others of the same blob.Submit (docs/guides/ethereum.md).',
     )
 }
 
