@@ -25,6 +25,11 @@ const unorderedKeys = [
   'After',
 ]
 
+/** systemd's messages about lines that it still applies. Any other message counts as a fault, because after many of them systemd
+ *  skips the rest of a drop-in without saying so. */
+const harmlessNotice =
+  /^(Unit (uses|configured to use|dependency type)|Standard output type|Special user|PIDFile= references|OnFailureIsolate is) /
+
 /** Asks systemd, because it loads units and drop-ins from many directories. It may not have seen a new drop-in yet.
  *  @param shipped the path of the package's unit. */
 export async function sourcesOf(system: System, layout: Layout, shipped: string): Promise<UnitSources> {
@@ -41,9 +46,9 @@ export async function sourcesOf(system: System, layout: Layout, shipped: string)
   return {
     shadowed: isShadowed ? fragment : undefined,
     ignored: await ignoredLineOf(system, realPathOf(unit) === undefined ? shipped : unit, {
-      // A drop-in for all services comes from a package, which may target a newer systemd.
+      // A drop-in for all services or timers comes from a package, which may target a newer systemd.
       paths: [unit, ...paths].filter(
-        (path) => path !== layout.generated(name) && !path.includes('/service.d/'),
+        (path) => path !== layout.generated(name) && !/\/(service|timer)\.d\//.test(path),
       ),
       shippedText: readFileSync(shipped, 'utf8'),
     }),
@@ -63,9 +68,8 @@ async function ignoredLineOf(
   // The shell's SYSTEMD_* variables could colour the messages, or hide them.
   const { err } = await system.run(['systemd-analyze', 'verify', '--man=no', unit], {})
   const shippedLines = shippedText.split('\n')
-  // After an invalid section header, systemd ignores the rest of the file without saying so.
-  for (const [, path = '', number] of err.matchAll(/^(\/.*?):(\d+): .*(?:ignoring|section header)/gim)) {
-    if (!paths.includes(path)) continue
+  for (const [, path = '', number, message = ''] of err.matchAll(/^(\/.*?):(\d+): (.*)/gm)) {
+    if (!paths.includes(path) || harmlessNotice.test(message)) continue
     const line = readFileSync(path, 'utf8').split('\n')[Number(number) - 1] ?? ''
     if (path !== unit || !shippedLines.includes(line)) return `${path}, line ${number}`
   }

@@ -151,7 +151,13 @@ const chapters: Chapters = {
     await anna.type(`sed -i /export/d /mnt/large/node.env; systemctl stop diseq
       echo Environment=DISEQ_POOL_MAX_BYTES=100000000 > /etc/systemd/system/diseq.service.d/pool.conf`)
     await anna.type('! diseq service install', 'diseq: …/pool.conf, line 1: systemd ignores…')
-    for (const line of ['Environment=A=a, b', 'Environment="A=a', 'A=a', 'EnvironmentFile="/a"']) {
+    for (const line of [
+      'Environment=A=a, b',
+      'Environment="A=a',
+      'A=a',
+      'EnvironmentFile="/a"',
+      'ExecStartPost=/bin/date +%F',
+    ]) {
       const dropIn = '/etc/systemd/system/diseq.service.d/a.conf'
       await anna.type(`printf '[Service]\\n%s\\n' '${line}' > ${dropIn}`)
       await anna.type(`! diseq service install; rm ${dropIn}`, 'diseq: …/a.conf, line 2: systemd ignores…')

@@ -148,8 +148,13 @@ test("an installation refuses an operator's line that systemd ignores, without q
   state.complaints += `${dropIn}:3: Invalid environment assignment, ignoring: hush\n`
   await assert.rejects(service('install'), /own.conf, line 3: systemd ignores(?!.*hush)/)
   const earlier = state.complaints
-  state.complaints = `${dropIn}:1: Invalid section header '[Service'\n`
-  await assert.rejects(service('install'), /own.conf, line 1: systemd ignores/)
+  for (const message of [
+    "Invalid section header '[Service'",
+    'Failed to resolve unit specifiers in %F: Invalid slot',
+  ]) {
+    state.complaints = `${dropIn}:1: ${message}\n`
+    await assert.rejects(service('install'), /own.conf, line 1: systemd ignores/)
+  }
   state.complaints = earlier
   writeFileSync(unit, `Mine\n${readFileSync(unit, 'utf8')}`)
   await assert.rejects(service('install'), /diseq.service, line 1: systemd ignores/)
