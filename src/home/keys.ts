@@ -133,16 +133,11 @@ export function readNodeSeed(home: string): Uint8Array {
 
 /** Checks the key files without asking for a passphrase. A signer needs no node key, and its nodes no voting key.
  *  @throws HomeError like `readKeys`. */
-export function requireIntactKeys(
-  home: string,
-  { needsVotingKey }: { readonly needsVotingKey: boolean },
-): void {
+export function requireIntactKeys(home: string): void {
   const { votingSeed, vrfSeed, nodeSeed, database } = homePaths(home)
   if (exists(database) || !hasKeys(home)) readNodeSeed(home)
-  for (const path of [votingSeed, vrfSeed, nodeSeed]) {
-    const isDue = isThere(path) || (path === votingSeed && needsVotingKey)
-    if (isDue && !(hasContent(path) && isEncrypted(readTextFile(path)))) readSeed(path)
-  }
+  for (const path of [votingSeed, vrfSeed, nodeSeed])
+    if (isThere(path) && !(hasContent(path) && isEncrypted(readTextFile(path)))) readSeed(path)
 }
 
 /** Peer id of the home's node. @throws HomeError as `readKeys`. */

@@ -23,7 +23,7 @@ import { accountsPathOf, type Settings } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
-import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
+import { requireIntactKeys } from '../keys.ts'
 import { inDirectory } from '../root-directories.ts'
 import { isThere, readFile } from '../text.ts'
 import {
@@ -37,6 +37,7 @@ import {
   settingNames,
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
+import { keptRemedy, requireNoLostKeys } from './lost-keys.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 
@@ -49,8 +50,6 @@ interface BackupOptions {
   readonly onProgress: (progress: CopyProgress) => void
   readonly onWarning: (text: string) => void
 }
-
-const keptRemedy = 'choose another directory, or delete this one if it is obsolete'
 
 /** @throws HomeError, StorageError or the system error, leaving the directory's earlier backup in place. */
 export async function backUp(options: BackupOptions): Promise<Contents> {
@@ -101,9 +100,7 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
 /** A home that has lost a part must not replace the backup that still has it. */
 function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: BackupOptions): void {
   if (hasKeys) {
-    requireIntactKeys(home, {
-      needsVotingKey: settings.config.signer === undefined && exists(homePaths(directory).votingSeed),
-    })
+    requireIntactKeys(home)
     accountsOfHome(home, settings)
     const [{ config }, saved] = [homePaths(home), contentsIn(directory)]
     if (saved?.source !== undefined && 'config.yaml' in saved.files && !isThere(config))
@@ -125,18 +122,6 @@ function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: Backu
       'missing',
       `${database}: no database; start the node, mount its disk, or omit --database`,
     )
-}
-
-/** A home that was set up anew has other keys. So has one after a rotation, which denies the old peer id. */
-async function requireNoLostKeys({ home, directory, settings }: BackupOptions): Promise<void> {
-  const saved = contentsIn(directory)?.files['keys/node.seed']
-  if (saved === undefined || saved !== (await hashFiles(directory))['keys/node.seed']) return
-  const peerId = peerIdOfHome(directory)
-  if (peerId === peerIdOfHome(home) || settings.config.denylist.includes(peerId)) return
-  throw new HomeError(
-    'exists',
-    `${directory}: it holds other keys than the home's, those of ${peerId}; ${keptRemedy}`,
-  )
 }
 
 /** A node that has lost its database begins an empty one. */

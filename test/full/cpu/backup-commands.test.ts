@@ -303,21 +303,6 @@ describe('diseq backup', () => {
     }
   })
 
-  it('keeps the only copy of keys, unless the home has retired them', async (t) => {
-    const { home, backup, paths, save } = await aHome(t)
-    await save()
-    const old = peerIdOfHome(home)
-    rmSync(paths.keys, { recursive: true })
-    writeKeys(home, randomKeys())
-    await refuses(/other keys/, 'backup', backup, '--home', home)
-    assert.equal(peerIdOfHome(backup), old)
-    appendFileSync(paths.config, `denylist: [${old}]\n`)
-    await save()
-    writeFileSync(homePaths(backup).nodeSeed, 'damaged')
-    await save()
-    assert.equal(peerIdOfHome(backup), peerIdOfHome(home))
-  })
-
   it('keeps the backup of a config.yaml that the home has lost', async (t) => {
     const { home, backup, paths, save } = await aHome(t)
     await save()

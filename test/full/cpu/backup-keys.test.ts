@@ -1,0 +1,86 @@
+// A backup never replaces the only copy of a key.
+import assert from 'node:assert/strict'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { homePaths } from '../../../src/home/home.ts'
+import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
+import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
+import { tempDir } from '../../support/scope.ts'
+import { makeGenesisVectors } from '../../support/vectors/genesis-vectors.ts'
+
+const genesisText = makeGenesisVectors().find(({ hash }) => hash !== null)?.text ?? ''
+
+/** A home whose VRF key has its own file. */
+function aHome(t: TestContext) {
+  const folder = tempDir(t)
+  const [home, backup] = [join(folder, 'home'), join(folder, 'backup')]
+  const paths = homePaths(home)
+  mkdirSync(home)
+  writeFileSync(paths.genesis, genesisText)
+  writeKeys(home, randomKeys({ hasOwnVrfSecret: true }))
+  const save = () => succeeds('backup', backup, '--home', home)
+  const isRefused = async (reason: RegExp) => {
+    const before = hashesIn(backup)
+    await refuses(reason, 'backup', backup, '--home', home)
+    assert.deepEqual(hashesIn(backup), before)
+  }
+  const replaceKeys = () => {
+    rmSync(paths.keys, { recursive: true })
+    writeKeys(home, randomKeys())
+  }
+  return { folder, home, backup, paths, save, isRefused, replaceKeys }
+}
+
+test('a backup keeps the only copy of keys, unless the home has retired them', async (t) => {
+  const { home, backup, paths, save, isRefused, replaceKeys } = aHome(t)
+  await save()
+  replaceKeys()
+  await isRefused(/other keys/)
+  appendFileSync(paths.config, `denylist: [${peerIdOfHome(backup)}]\n`)
+  await save()
+  writeFileSync(homePaths(backup).nodeSeed, 'damaged')
+  await save()
+  assert.equal(peerIdOfHome(backup), peerIdOfHome(home))
+})
+
+test('a backup keeps a lost voting or VRF key, unless a signer with another home is set', async (t) => {
+  const { folder, home, backup, paths, save, isRefused } = aHome(t)
+  await save()
+  sealKeys(home, 'a passphrase')
+  await save()
+  symlinkSync(home, join(folder, 'link'))
+  for (const signer of ['off', paths.signerSocket, join(folder, 'link', 'signer.sock')]) {
+    writeFileSync(paths.config, `signer: ${signer}\n`)
+    for (const path of [paths.votingSeed, paths.vrfSeed]) {
+      renameSync(path, join(folder, 'lost'))
+      await isRefused(/seed: key file not found, but the backup/)
+      renameSync(join(folder, 'lost'), path)
+    }
+  }
+  writeFileSync(paths.config, 'signer: /run/signer/signer.sock\n')
+  for (const path of [paths.votingSeed, paths.vrfSeed]) rmSync(path)
+  await save()
+  assert.equal(existsSync(homePaths(backup).votingSeed), false)
+})
+
+test("a signer's backup is kept if its home was set up anew, but not if it only gained a node key", async (t) => {
+  const { folder, paths, save } = aHome(t)
+  renameSync(paths.nodeSeed, join(folder, 'node.seed'))
+  await save()
+  renameSync(join(folder, 'node.seed'), paths.nodeSeed)
+  await save()
+  const signer = aHome(t)
+  rmSync(signer.paths.nodeSeed)
+  await signer.save()
+  signer.replaceKeys()
+  await signer.isRefused(/other keys than the home's, those of a signer/)
+})
