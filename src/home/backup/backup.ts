@@ -37,7 +37,7 @@ import {
   settingNames,
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
-import { keptRemedy, requireNoLostKeys } from './lost-keys.ts'
+import { keptRemedy, requireNoLostFiles } from './lost-files.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 
@@ -69,9 +69,9 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
   await finishExchange(directory)
   requireReplaceable(directory, home, origin)
   requireWhole(options)
-  if (hasKeys) await requireNoLostKeys(options)
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
+    const secrets = hasKeys && (await addPrivateFiles(options, draft))
     // Before the database, so that it names no block that the copy lacks.
     const blockAges = hasDatabase
       ? await asOwner(homePaths(home).blockAges, (path) => new Bookmark(path).read())
@@ -84,30 +84,30 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
         if (!(error instanceof StorageError)) throw error
         options.onWarning(`The backup has no current checkpoint: ${error.message}.`)
       })
-    if (hasKeys) {
-      for (const name of [...keyNames, ...settingNames, 'peers.json'])
-        copyIfThere(join(home, name), join(draft, name))
-      copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
-    } else await writePublicFiles(home, settings.config, draft)
+    if (!hasKeys) await writePublicFiles(home, settings.config, draft)
     const files = await hashFiles(draft)
     const chain = { ...(database && { database }), ...(blockAges.length > 0 && { blockAges }) }
-    const { denials } = homePaths(home)
-    const covered = hasKeys && isThere(denials) && { denials: readFile(denials).toString() }
-    return { type: backupType, time: Date.now(), ...origin, ...chain, ...covered, files }
+    return { type: backupType, time: Date.now(), ...origin, ...chain, ...secrets, files }
   })
 }
 
+/** Call before the long copy of the database, so that the files are still those that were checked.
+ *  @returns the manifest's part of them. */
+async function addPrivateFiles(options: BackupOptions, draft: string): Promise<Pick<Contents, 'denials'>> {
+  const { home, settings } = options
+  for (const name of [...keyNames, ...settingNames, 'peers.json'])
+    copyIfThere(join(home, name), join(draft, name))
+  copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
+  await requireNoLostFiles(draft, options)
+  const { denials } = homePaths(home)
+  return isThere(denials) ? { denials: readFile(denials).toString() } : {}
+}
+
 /** A home that has lost a part must not replace the backup that still has it. */
-function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: BackupOptions): void {
+function requireWhole({ home, settings, hasKeys, hasDatabase }: BackupOptions): void {
   if (hasKeys) {
     requireIntactKeys(home)
     accountsOfHome(home, settings)
-    const [{ config }, saved] = [homePaths(home), contentsIn(directory)]
-    if (saved?.source !== undefined && 'config.yaml' in saved.files && !isThere(config))
-      throw new HomeError(
-        'missing',
-        `${config}: missing, but the backup in ${directory} has it; copy it back, or write "{}" to it to use the defaults`,
-      )
   }
   if (!hasDatabase) return
   const { database, damagedDatabase } = homePaths(home)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import {
   appendFileSync,
+  copyFileSync,
   existsSync,
   mkdirSync,
   renameSync,
@@ -11,9 +12,13 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { backUp } from '../../../src/home/backup/backup.ts'
+import { loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
 import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
+import { makeEraHome } from '../../support/era-home.ts'
 import { tempDir } from '../../support/scope.ts'
 import { makeGenesisVectors } from '../../support/vectors/genesis-vectors.ts'
 
@@ -82,5 +87,55 @@ test("a signer's backup is kept if its home was set up anew, but not if it only 
   rmSync(signer.paths.nodeSeed)
   await signer.save()
   signer.replaceKeys()
-  await signer.isRefused(/other keys than the home's, those of a signer/)
+  await signer.isRefused(/other keys than the home's, another keys.voting.seed/)
+})
+
+test('a backup keeps its keys while they are copied back one at a time', async (t) => {
+  const { backup, paths, save, isRefused, replaceKeys } = aHome(t)
+  await save()
+  replaceKeys()
+  const saved = homePaths(backup)
+  for (const name of ['nodeSeed', 'votingSeed', 'vrfSeed'] as const) {
+    await isRefused(/other keys|not found/)
+    copyFileSync(saved[name], paths[name])
+  }
+  await save()
+})
+
+test('a backup keeps a VRF key that was lost after the keys were encrypted', async (t) => {
+  const { home, paths, save, isRefused } = aHome(t)
+  await save()
+  sealKeys(home, 'a passphrase')
+  rmSync(paths.vrfSeed)
+  await isRefused(/vrf.seed: key file not found/)
+})
+
+test("a signer's backup is replaced after a rotation", async (t) => {
+  const { backup, paths, save, replaceKeys } = aHome(t)
+  rmSync(paths.nodeSeed)
+  await save()
+  replaceKeys()
+  rmSync(paths.nodeSeed)
+  await save()
+  assert.deepEqual(hashesIn(homePaths(backup).keys), hashesIn(paths.keys))
+})
+
+test('a backup has the keys that vanish while it copies the database', async (t) => {
+  const { home, backup, paths } = aHome(t)
+  const { chain } = await makeEraHome(join(home, 'other'), { eraBlocks: 100_000, height: 1 })
+  writeFileSync(paths.genesis, genesisToJson(chain.genesis))
+  renameSync(homePaths(join(home, 'other')).database, paths.database)
+  const keys = hashesIn(paths.keys)
+  await backUp({
+    ...{
+      home,
+      directory: backup,
+      settings: loadSettings({ home, env: {} }),
+      hasKeys: true,
+      hasDatabase: true,
+    },
+    onProgress: () => rmSync(paths.keys, { recursive: true, force: true }),
+    onWarning: assert.fail,
+  })
+  assert.deepEqual([existsSync(paths.keys), hashesIn(homePaths(backup).keys)], [false, keys])
 })

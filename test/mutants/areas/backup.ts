@@ -56,7 +56,7 @@ export default [
   },
   {
     name: 'backup-replaces-lost-keys',
-    patch: { file: 'home/backup/backup.ts', from: 'if (hasKeys) await requireNoLostKeys(options)', to: '' },
+    patch: { file: 'home/backup/backup.ts', from: 'await requireNoLostFiles(draft, options)', to: '' },
     killedBy: 'keeps the only copy of keys, unless the home has retired them',
   },
   {

@@ -1,0 +1,84 @@
+// Keeps a new backup from replacing the only copy of a key, or of the lists. It compares the two backups, because the home
+// may change meanwhile.
+import { statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Settings } from '../config.ts'
+import { isEncrypted } from '../encrypted-key.ts'
+import { HomeError } from '../home-error.ts'
+import { peerIdOfHome } from '../keys.ts'
+import { quietly } from '../root-access.ts'
+import type { SignerAddress } from '../signer-address.ts'
+import { isThere, plainHex, readTextFile } from '../text.ts'
+import { contentsIn, hashFiles } from './contents.ts'
+
+interface Replacement {
+  readonly home: string
+  /** Holds the earlier backup, if there is one. */
+  readonly directory: string
+  readonly settings: Settings
+}
+
+export const keptRemedy = 'choose another directory, or delete this one if it is obsolete'
+const [nodeKey, votingKey, vrfKey] = ['keys/node.seed', 'keys/voting.seed', 'keys/vrf.seed']
+
+/** The draft must have the earlier backup's `config.yaml`, and each of its intact keys that was neither rotated nor moved to
+ *  a signer. @throws HomeError */
+export async function requireNoLostFiles(
+  draft: string,
+  { home, directory, settings }: Replacement,
+): Promise<void> {
+  const listed = contentsIn(directory)?.files
+  if (listed === undefined) return
+  const hashes = await hashFiles(directory)
+  const isSaved = (name: string) => name in listed && listed[name] === hashes[name]
+  const isDrafted = (name: string) => isThere(join(draft, name))
+  const requireDrafted = (name: string, problem: string, remedy = '') => {
+    if (isSaved(name) && !isDrafted(name))
+      throw new HomeError(
+        'missing',
+        `${join(home, name)}: ${problem}, but the backup in ${directory} has it; copy it back${remedy}`,
+      )
+  }
+  const otherKeys = (which: string) =>
+    new HomeError('exists', `${directory}: it holds other keys than the home's, ${which}; ${keptRemedy}`)
+  const { denylist, signer } = settings.config
+
+  requireDrafted('config.yaml', 'missing', ', or write "{}" to it to use the defaults')
+  requireDrafted(nodeKey, 'key file not found')
+  const peerId = isSaved(nodeKey) ? peerIdOfHome(directory) : undefined
+  const hasNewNodeKey = peerId !== undefined && peerId !== peerIdOfHome(draft)
+  // A home that was set up anew has another node key. So has one after a rotation, which denies the old peer id.
+  if (hasNewNodeKey && !denylist.includes(peerId)) throw otherKeys(`those of ${peerId}`)
+  if (!isDrafted(votingKey) && signer !== undefined && !isSocketIn(home, signer)) return
+  requireDrafted(
+    votingKey,
+    'key file not found',
+    ', or set the option "signer" to the remote signer that holds it now',
+  )
+
+  const oldText = (name: string) => readTextFile(join(directory, name))
+  const newText = (name: string) => readTextFile(join(draft, name))
+  // A signer's own home has no node key that could show a rotation, so any other file counts as one.
+  const isSigners = !(nodeKey in listed) && !isDrafted(nodeKey)
+  if (hasNewNodeKey || (isSigners && isSaved(votingKey) && oldText(votingKey) !== newText(votingKey))) return
+  const changed = [votingKey, vrfKey].find(
+    (name) =>
+      isSaved(name) && isDrafted(name) && areOtherKeys(oldText(name), newText(name), nodeKey in listed),
+  )
+  if (changed !== undefined) throw otherKeys(`another ${changed}`)
+  requireDrafted(vrfKey, 'key file not found')
+}
+
+/** @param mayBeEncryptedAnew whether another text is harmless if one is encrypted, which only the passphrase could show. */
+function areOtherKeys(one: string, other: string, mayBeEncryptedAnew: boolean): boolean {
+  return isEncrypted(one) || isEncrypted(other)
+    ? one !== other && !mayBeEncryptedAnew
+    : plainHex(one) !== plainHex(other)
+}
+
+/** Compares inodes, because either path may lead through a symlink. */
+function isSocketIn(home: string, signer: SignerAddress): boolean {
+  const own = statSync(home)
+  const other = 'path' in signer ? quietly(() => statSync(dirname(signer.path))) : undefined
+  return other?.dev === own.dev && other.ino === own.ino
+}
