@@ -68,7 +68,12 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
 
   if (server.hasUsualCopy && copy !== layout.backupCopy)
     builder.notes.push(`The backup's copy is now in ${copy}. Delete the old one, ${layout.backupCopy}.`)
-  isChanged.push(builder.writeUnit(units.backup, dropInOf(server, variables.RESTIC_REPOSITORY ?? '')))
+  isChanged.push(
+    builder.writeUnit(
+      units.backup,
+      dropInOf(server, [variables.RESTIC_REPOSITORY ?? '', overrides.BACKUP_DIR ?? copy]),
+    ),
+  )
   builder.writeUnit(units.timer)
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
@@ -167,9 +172,10 @@ function copyDirectoryOf({ layout, database, isCopyBesideDatabase }: Server): st
   return isCopyBesideDatabase ? layout.backupCopy : `${database}.backup`
 }
 
-function dropInOf(server: Server, repository: string): string {
+/** @param destinations the repository and the local copy. */
+function dropInOf(server: Server, destinations: readonly string[]): string {
   const { layout, home, database, program, restic = '', variables } = server
-  const used = [home, database, program.node, program.folder, restic, repository, server.accountsFile]
+  const used = [home, database, program.node, program.folder, restic, ...destinations, server.accountsFile]
   const assignments = [
     `DISEQ_HOME=${home}`,
     `BACKUP_DIR=${copyDirectoryOf(server)}`,

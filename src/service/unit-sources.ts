@@ -28,7 +28,7 @@ const unorderedKeys = [
 /** systemd's messages about lines that it still applies. Any other message counts as a fault, because after many of them systemd
  *  skips the rest of a drop-in without saying so. */
 const harmlessNotice =
-  /^(Unit (uses|configured to use|dependency type)|Standard output type|Special user|PIDFile= references|OnFailureIsolate is) /
+  /^(Unit (uses|configured to use|dependency type)|Standard output type|Special user|PIDFile= references|OnFailureIsolate is|Ignoring unknown escape) /
 
 /** Asks systemd, because it loads units and drop-ins from many directories. It may not have seen a new drop-in yet.
  *  @param shipped the path of the package's unit. */

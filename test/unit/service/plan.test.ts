@@ -397,6 +397,15 @@ describe('the plan of an installation', () => {
     )
   })
 
+  it('lets the job keep a copy below /var/tmp, which systemd would discard', () => {
+    const dropInWith = (copy: string) =>
+      filesOf(plan(withFiles({ [layout.backupVariables]: `BACKUP_DIR=${copy}\n` }), { repository })).get(
+        layout.generated('diseq-backup.service'),
+      ) ?? ''
+    assert.match(dropInWith('/var/tmp/diseq'), /^PrivateTmp=no$/m)
+    assert.doesNotMatch(dropInWith('/var/copy'), /PrivateTmp/)
+  })
+
   it('reports the lines that an operator may have deleted, and never starts to remove snapshots', () => {
     const unit = shipped['systemd/diseq.service']?.replace('ProtectHome=yes\n', '').replace('=65536', '=9')
     assert.match(plan(withFiles({ [nodeUnit]: unit ?? '' })).notes.join(), /service gains ProtectHome=yes\. /)
