@@ -5,11 +5,12 @@ import { costOfJson, WriteQueue } from '../api/budget/write-queue.ts'
 import { weighJson } from '../codec/index.ts'
 import { RpcError, tooManyRequests } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
-import { errorText, noId, overSizeText, parseRequests } from './rpc.ts'
+import { errorText, isBatch, noId, overSizeText, parseRequests, refusalText } from './rpc.ts'
 
-/** Smaller requests are exempt from the budget, so uploads cannot make reads fail. The limits on connections and calls
- *  bound them. */
+/** Smaller requests are exempt from the budget, so uploads cannot make reads fail. `maxCalls` bounds them. */
 export const smallBodyBytes = 8_192
+/** Calls in progress on all connections together, counting each member of a batch. One that waits takes 3 to 11 KB. */
+export const maxCalls = 25_000
 /** Maximum JSON arrays, objects and fields in a call or batch; enough for ten thousand blobs. */
 const maxParts = 100_000
 
@@ -19,6 +20,7 @@ type Parsed = { readonly value: unknown; readonly release: () => void } | { read
 export class RequestBudget {
   readonly #bodies: BodyBudget
   readonly #queue: WriteQueue
+  #callCount = 0
 
   constructor(budget: WriteBudget, maxBytes: number) {
     this.#bodies = budget.addServer('blob', maxBytes)
@@ -45,13 +47,25 @@ export class RequestBudget {
     const heldBytes = costBytes > smallBodyBytes ? costBytes : 0
     if (!this.take(heldBytes))
       return { response: errorText(new LargeRequest().add(bytes).id ?? noId, new RpcError(tooManyRequests)) }
-    const release = (): void => this.give(heldBytes)
     try {
       await this.#queue.pass(costBytes, connection)
-      return { value: parseRequests(bytes), release }
+      return this.#count(parseRequests(bytes), heldBytes)
     } catch (error) {
-      release()
+      this.give(heldBytes)
       throw error
     }
+  }
+
+  #count(value: unknown, heldBytes: number): Parsed {
+    const count = isBatch(value) ? value.length : 1
+    const release = (): void => {
+      this.#callCount -= count
+      this.give(heldBytes)
+    }
+    this.#callCount += count
+    if (this.#callCount <= maxCalls) return { value, release }
+    release()
+    const error = new RpcError(tooManyRequests)
+    return { response: refusalText(value, error) ?? errorText(noId, error) }
   }
 }

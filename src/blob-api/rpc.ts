@@ -126,7 +126,7 @@ function refusalOfOne(request: unknown, error: unknown): string | undefined {
   return errorText(isNotification ? undefined : (idText(id) ?? noId), error)
 }
 
-function isBatch(value: unknown): value is unknown[] {
+export function isBatch(value: unknown): value is unknown[] {
   return Array.isArray(value) && value.length >= 1 && value.length <= maxBatchedRequests
 }
 

@@ -215,6 +215,8 @@ export class BlobServer {
       return void send(refusal.status, errorText(noId, new RpcError(refusal.reason)))
     }
     closeWhenDenied(response, client.caller, ['chain'])
+    // Node stops reading while pipelined responses queue behind a waiting call, and so would never see the client leave.
+    if (response.socket === null) request.socket.setTimeout(unreadTimeoutMs)
     const gone = new AbortController()
     const reads = this.#readsOf(client, request.socket)
     response.once('close', () => {

@@ -1,7 +1,9 @@
 // The blob API's address as clients of a Celestia node use it, before a fake node.
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'
+import { connect, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
 import { createServer, ReadBudget } from '../../src/api/index.ts'
@@ -159,6 +161,24 @@ test('connections without a request outlive those of clients and load balancers'
     // Google's load balancers keep them for 600 seconds.
     assert(seconds > 600, `${url}: ${seconds}`)
   }
+})
+
+test('a connection with a pipelined request has a timeout, because the server may not see its client leave', async (t) => {
+  const { address } = await aServer(t)
+  const sockets: Socket[] = []
+  const note = (message: unknown) => void sockets.push((message as { socket: Socket }).socket)
+  subscribe('http.server.request.start', note)
+  t.after(() => unsubscribe('http.server.request.start', note))
+  const client = connect(Number(new URL(address).port), '127.0.0.1')
+  const body = requestOf('header.WaitForHeight', [9], 1)
+  const timeouts: number[] = []
+  for (const count of [1, 2]) {
+    client.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n${body}`)
+    await waitFor('the request arrives', () => sockets.length === count)
+    timeouts.push(sockets[0]?.timeout ?? 0)
+  }
+  client.destroy()
+  assert.deepEqual(timeouts, [0, 120_000])
 })
 
 test('a subscription can begin with an earlier block, or a later one', async (t) => {

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { WriteQueue } from '../../../src/api/budget/write-queue.ts'
 import { type Submission, WriteBudget } from '../../../src/api/index.ts'
-import { RequestBudget } from '../../../src/blob-api/request-budget.ts'
+import { maxCalls, RequestBudget } from '../../../src/blob-api/request-budget.ts'
 import type { Message } from '../../../src/types/index.ts'
 import { callsTo } from '../../support/api-calls.ts'
 import { FakeNode } from '../../support/api-node.ts'
@@ -153,6 +153,21 @@ test('the blob API charges a request by its items until it is answered, and pars
   assert.ok(first !== undefined && 'release' in first)
   first.release()
   assert.ok('value' in (await budget.parse(large, connection)))
+})
+
+test('the blob API limits the calls in progress, however small, and counts each member of a batch', async () => {
+  const budget = new RequestBudget(new WriteBudget(), 80_000_000)
+  const call = { id: 7, method: 'header.WaitForHeight', params: [9] }
+  const parse = (value: unknown) => budget.parse(Buffer.from(JSON.stringify(value)), {})
+  for (let count = 0; count < maxCalls - 10; count += 10)
+    assert.ok('value' in (await parse(Array(10).fill(call))))
+  assert.ok('response' in (await parse(Array(11).fill(call))))
+  const last = await parse(Array(10).fill(call))
+  const refused = await parse(call)
+  assert.match('response' in refused ? refused.response : '', /"id":7,.*too many concurrent requests/)
+  assert.ok('release' in last)
+  last.release()
+  assert.ok('value' in (await parse(call)))
 })
 
 test('the queue rests after a request that overfills the window by itself, but not after smaller ones', async () => {
