@@ -20,10 +20,12 @@ export class Handover {
    *  and thus an honest one, store a successor of that list. */
   get awaited(): SignedList | undefined {
     const { sets, keys, attestingKey } = this.#options
-    if (attestingKey === undefined || sets.leftAt(keys.votingKey) === undefined) return undefined
-    // Only a list's addresses are signed, so a peer can attribute this one to another validator.
-    const last = this.#kept.all.findLast(({ attesters }) =>
-      attesters.some(({ address }) => equalBytes(address, attestingKey.address)),
+    const leftAt = sets.leftAt(keys.votingKey)
+    if (attestingKey === undefined || leftAt === undefined) return undefined
+    // Only a list's addresses are signed, and any validator can bind this one, even in a later set.
+    const last = this.#kept.all.findLast(
+      ({ height, attesters }) =>
+        height + 2 < leftAt && attesters.some(({ address }) => equalBytes(address, attestingKey.address)),
     )
     const { powers, thresholds } = sets.newest
     const power = powers.reduce((sum, each, at) => (this.#keepers.get(at) === last ? sum + each : sum), 0)

@@ -180,6 +180,26 @@ test("EA8: a validator that claims another's address in a signed list does not t
   assert.notEqual(world.node(2).lists.handover, undefined)
 })
 
+test("EA8: a later list in which another validator claims an outgoing one's address does not end its wait", async () => {
+  const world = await AttestingWorld.create([1, 1, 1, 1, 0, 0])
+  let cards: AddressBinding[] = []
+  world.answering.set(3, {
+    attest: () => ({ attestations: [], declined: [3] }),
+    attesters: () => ({ cards, lists: [] }),
+  })
+  await world.start([0, 1, 2, 4, 5])
+  await world.pass()
+  world.stop(1)
+  await world.change([1, 0, 0, 1, 1, 1])
+  const { address } = world.keyOf(2)
+  cards = [{ validator: 3, address, card: world.chain.builder.signVote(3, 'ethereum-address', address) }]
+  await world.pass()
+  await world.addBlock()
+  cards = [...cards, world.keyOf(3)].sort((a, b) => Buffer.compare(a.address, b.address))
+  await world.pass(180_000)
+  assert.notEqual(world.node(2).lists.handover, undefined)
+})
+
 test('a change is finished after all nodes were killed at any moment of it', async () => {
   for (const afterMs of [0, 12, 40, 300, 1_100]) {
     const world = await settled([0], [1, 0])
