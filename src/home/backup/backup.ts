@@ -61,6 +61,8 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
 
 async function writeBackup(options: BackupOptions): Promise<Contents> {
   const { home, directory, settings, hasKeys, hasDatabase } = options
+  // An operator repeats the revocations since this time after a restore, so it precedes every read.
+  const time = Date.now()
   const genesis = readGenesisFile(homePaths(home).genesis)
   const origin = {
     genesis: genesis.hash,
@@ -87,7 +89,7 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
     if (!hasKeys) await writePublicFiles(home, settings.config, draft)
     const files = await hashFiles(draft)
     const chain = { ...(database && { database }), ...(blockAges.length > 0 && { blockAges }) }
-    return { type: backupType, time: Date.now(), ...origin, ...chain, ...secrets, files }
+    return { type: backupType, time, ...origin, ...chain, ...secrets, files }
   })
 }
 

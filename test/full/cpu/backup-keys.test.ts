@@ -16,6 +16,7 @@ import { genesisToJson } from '../../../src/codec/index.ts'
 import { backUp } from '../../../src/home/backup/backup.ts'
 import { loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home.ts'
+import { nextKeysHome } from '../../../src/home/key-rotation.ts'
 import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
 import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
@@ -120,13 +121,26 @@ test("a signer's backup is replaced after a rotation", async (t) => {
   assert.deepEqual(hashesIn(homePaths(backup).keys), hashesIn(paths.keys))
 })
 
-test('a backup has the keys that vanish while it copies the database', async (t) => {
+test('a backup keeps its keys while a rotation has replaced only some', async (t) => {
+  const { home, paths, save, isRefused } = aHome(t)
+  await save()
+  writeFileSync(paths.config, `denylist: [${peerIdOfHome(home)}]\n`)
+  writeKeys(nextKeysHome(home), randomKeys({ hasOwnVrfSecret: true }))
+  for (const name of ['nodeSeed', 'vrfSeed', 'votingSeed'] as const) {
+    copyFileSync(homePaths(nextKeysHome(home))[name], paths[name])
+    if (name !== 'votingSeed') await isRefused(/only some of its keys are rotated/)
+  }
+  await save()
+})
+
+test('a backup has the keys and the date of its start, whatever happens while it copies the database', async (t) => {
   const { home, backup, paths } = aHome(t)
   const { chain } = await makeEraHome(join(home, 'other'), { eraBlocks: 100_000, height: 1 })
   writeFileSync(paths.genesis, genesisToJson(chain.genesis))
   renameSync(homePaths(join(home, 'other')).database, paths.database)
   const keys = hashesIn(paths.keys)
-  await backUp({
+  t.mock.timers.enable({ apis: ['Date'], now: 1_000 })
+  const { time } = await backUp({
     ...{
       home,
       directory: backup,
@@ -134,8 +148,11 @@ test('a backup has the keys that vanish while it copies the database', async (t)
       hasKeys: true,
       hasDatabase: true,
     },
-    onProgress: () => rmSync(paths.keys, { recursive: true, force: true }),
+    onProgress() {
+      rmSync(paths.keys, { recursive: true, force: true })
+      t.mock.timers.tick(1)
+    },
     onWarning: assert.fail,
   })
-  assert.deepEqual([existsSync(paths.keys), hashesIn(homePaths(backup).keys)], [false, keys])
+  assert.deepEqual([existsSync(paths.keys), hashesIn(homePaths(backup).keys), time], [false, keys, 1_000])
 })
