@@ -55,14 +55,20 @@ export class KeptLists {
   }
 
   ends(isUncounted = this.#isCancelled): AttesterList[] {
-    // Lists with the same content have the same successors, so one search serves them all. A former quorum can sign thousands.
+    // Lists with the same content and the same uncounted members have the same successors, so one search serves them all.
+    // A former quorum can sign thousands.
     const successorHeights = new Map<string, number>()
     return [...this.#lists, ...this.#signed.values()].filter((list) => {
+      const uncounted = list.attesters.filter(({ validator }) => isUncounted(validator))
+      const key = [
+        contentOf(list),
+        ...uncounted.map(({ address, power }) => `${bytesToHex(address)}:${power}`),
+      ].join()
       const height =
-        successorHeights.get(contentOf(list)) ??
+        successorHeights.get(key) ??
         this.#lists.findLast((next) => isSignedBy(list, next, isUncounted))?.height ??
         0
-      successorHeights.set(contentOf(list), height)
+      successorHeights.set(key, height)
       return height <= list.height
     })
   }

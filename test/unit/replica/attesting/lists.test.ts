@@ -243,7 +243,19 @@ test('the search for ends takes linear time if a former quorum alternates betwee
     new KeptLists(lists, isCancelled).ends(),
     lists.filter(({ threshold }) => threshold === 2),
   )
-  assert.ok(isCancelled.mock.callCount() <= 2 * lists.length)
+  assert.ok(isCancelled.mock.callCount() <= 4 * lists.length)
+})
+
+test('a list in which a cancelled validator claims an address does not hide the successor of an equal one', () => {
+  const honest = { validator: 0, address: new Uint8Array(20).fill(1), power: 1 }
+  const listAt = (height: number, member = honest) => ({
+    height,
+    threshold: 1,
+    attesters: [member],
+    attestations: [honest],
+  })
+  const lists = [listAt(1, { ...honest, validator: 3 }), listAt(2), listAt(3)]
+  assert.deepEqual(new KeptLists(lists, (validator) => validator === 3).ends(), [lists[0], lists[2]])
 })
 
 test('new contracts can begin after a set went without signing, and old ones follow if it comes back', async () => {
