@@ -51,6 +51,8 @@ interface Client {
 }
 
 const maxCallsPerConnection = 100
+/** HTTP requests that may wait behind another on their connection. */
+const maxPipelined = 10
 const stallTimeoutMs = 30_000
 /** An HTTP client that reads nothing of its response for this long is disconnected. */
 const unreadTimeoutMs = 120_000
@@ -74,6 +76,7 @@ export class BlobServer {
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
   readonly #requests: RequestBudget
+  readonly #pipelinedCounts = new WeakMap<object, number>()
   #pings: NodeJS.Timeout | undefined
 
   constructor(methods: CallHandler, options: BlobServerOptions) {
@@ -90,7 +93,7 @@ export class BlobServer {
         requestTimeout: requestTimeoutMs,
         keepAliveTimeout: keepAliveTimeoutMs,
       },
-      (request, response) => void this.#answer(request, response),
+      (request, response) => this.#answerInTurn(request, response),
     )
     this.#server.maxConnections = options.maxConnections
     // Close idle connections to make room for active clients.
@@ -106,7 +109,10 @@ export class BlobServer {
       const client = this.#clientOf(request)
       const status = this.#isAllowed(request) ? refusalOf(request, client.caller)?.status : 403
       if (status !== undefined)
-        return void socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`)
+        return void socket.end(
+          `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`,
+          () => socket.destroy(),
+        )
       socket.once(
         'close',
         client.caller.whenDenied(['chain'], () => socket.destroy()),
@@ -190,6 +196,22 @@ export class BlobServer {
     return origin === undefined || corsOrigins.includes('*') || corsOrigins.includes(origin)
   }
 
+  /** A pipelined response is not told that its connection has closed, so its calls start only once it is the first. */
+  #answerInTurn(request: IncomingMessage, response: ServerResponse): void {
+    if (response.socket !== null) return void this.#answer(request, response)
+    const { socket } = request
+    const add = (count: number): number => {
+      const total = (this.#pipelinedCounts.get(socket) ?? 0) + count
+      this.#pipelinedCounts.set(socket, total)
+      return total
+    }
+    if (add(1) > maxPipelined) return void socket.destroy()
+    response.once('socket', () => {
+      add(-1)
+      void this.#answer(request, response)
+    })
+  }
+
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { origin } = request.headers
     const send = (status: number, text: string, type = 'application/json') =>
@@ -215,8 +237,6 @@ export class BlobServer {
       return void send(refusal.status, errorText(noId, new RpcError(refusal.reason)))
     }
     closeWhenDenied(response, client.caller, ['chain'])
-    // Node stops reading while pipelined responses queue behind a waiting call, and so would never see the client leave.
-    if (response.socket === null) request.socket.setTimeout(unreadTimeoutMs)
     const gone = new AbortController()
     const reads = this.#readsOf(client, request.socket)
     response.once('close', () => {

@@ -1,9 +1,8 @@
 // The blob API's address as clients of a Celestia node use it, before a fake node.
 import assert from 'node:assert/strict'
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'
-import { connect, type Socket } from 'node:net'
+import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
 import { createServer, ReadBudget } from '../../src/api/index.ts'
@@ -163,22 +162,39 @@ test('connections without a request outlive those of clients and load balancers'
   }
 })
 
-test('a connection with a pipelined request has a timeout, because the server may not see its client leave', async (t) => {
-  const { address } = await aServer(t)
-  const sockets: Socket[] = []
-  const note = (message: unknown) => void sockets.push((message as { socket: Socket }).socket)
-  subscribe('http.server.request.start', note)
-  t.after(() => unsubscribe('http.server.request.start', note))
-  const client = connect(Number(new URL(address).port), '127.0.0.1')
-  const body = requestOf('header.WaitForHeight', [9], 1)
-  const timeouts: number[] = []
-  for (const count of [1, 2]) {
-    client.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n${body}`)
-    await waitFor('the request arrives', () => sockets.length === count)
-    timeouts.push(sockets[0]?.timeout ?? 0)
+test('pipelined requests are answered in turn, and a connection with too many is closed', async (t) => {
+  const { node, address } = await aServer(t)
+  const pipeline = (count: number, height: number) => {
+    const body = requestOf('header.WaitForHeight', [height], 1)
+    const socket = connect(Number(new URL(address).port), '127.0.0.1').on('error', () => {})
+    t.after(() => socket.destroy())
+    socket.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n${body}`.repeat(count))
+    return socket
   }
-  client.destroy()
-  assert.deepEqual(timeouts, [0, 120_000])
+  const listenerCount = node.listenerCount
+  let received = ''
+  pipeline(11, 1).on('data', (part) => {
+    received += part
+  })
+  await waitFor('only the first call waits', () => node.listenerCount === listenerCount + 1)
+  node.finalise()
+  await waitFor('all are answered', () => received.match(/"result"/g)?.length === 11)
+  const excessive = pipeline(12, 9).resume()
+  await waitFor('the connection is closed', () => excessive.closed)
+  await waitFor('its call has ended', () => node.listenerCount === listenerCount)
+})
+
+test('the server closes a refused WebSocket, even if its client does not', async (t) => {
+  const { address } = await aServer(t)
+  const socket = connect({ port: Number(new URL(address).port), host: '127.0.0.1', allowHalfOpen: true })
+  t.after(() => socket.destroy())
+  socket.on('error', () => {}).write('GET / HTTP/1.1\r\nhost: x\r\norigin: https://other.example\r\n')
+  socket.write('connection: upgrade\r\nupgrade: websocket\r\n\r\n')
+  assert.match(String(await once(socket, 'data')), /^HTTP.1.1 403/)
+  await waitFor('a write fails', () => {
+    socket.write('x')
+    return socket.closed
+  })
 })
 
 test('a subscription can begin with an earlier block, or a later one', async (t) => {
