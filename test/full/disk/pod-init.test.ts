@@ -49,6 +49,23 @@ test('a pod of a closed network starts closed and with its accounts, even if tho
   assert.equal(await isRecovering(pod.home), false)
 })
 
+test('a pod of an open chain refuses a genesis file that was closed afterwards', async (t) => {
+  const pod = aPod(t, 'diseq-0', tempDir(t))
+  const init = startInit(t, pod)
+  const record = join(dirname(pod.home), 'record.json')
+  await waitFor('the record is there', () => existsSync(record))
+  const mount = async (...flags: string[]) =>
+    writeFileSync(join(pod.folder, 'genesis.json'), await must('genesis', ...flags, '--validator', record))
+  await mount('--chain', 'harbour')
+  assert.equal(await init.ended, 0)
+  await mount('--chain', 'other')
+  assert.equal(await startInit(t, pod).ended, 0)
+  await mount('--chain', 'harbour', '--closed')
+  const refused = startInit(t, pod)
+  assert.equal(await refused.ended, 2)
+  assert.match(refused.output, /has the open chain "harbour"/)
+})
+
 test("a pod never starts with another validator's keys", async (t) => {
   const network = await TestNetwork.make(t, { powers: [1, 1] })
   const pod = aPod(t, 'node0', network.node(0).home)

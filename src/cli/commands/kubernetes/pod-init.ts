@@ -16,6 +16,7 @@ import {
   readKeys,
   writeKeys,
 } from '../../../home/keys.ts'
+import { quietly } from '../../../home/root-access.ts'
 import { readSentFile } from '../../../home/sent-json.ts'
 import { withSigningRecord } from '../../../home/signing-file.ts'
 import { isThere } from '../../../home/text.ts'
@@ -32,7 +33,20 @@ const pollMs = 1_000
 export async function initPod(pod: Pod, terminal: Terminal): Promise<void> {
   const { home, accountsFile } = pod
   if (!isThere(homePaths(home).genesis) || isThere(markerOf(pod))) await new PodSetUp(pod, terminal).run()
+  requireClosedAsMounted(pod)
   keepGuards(home, accountsFile !== undefined && isThere(accountsFile) ? resolve(accountsFile) : undefined)
+}
+
+/** A home keeps its own genesis file, so correcting the ConfigMap closes nothing. @throws HomeError */
+function requireClosedAsMounted({ home, genesis }: Pod): void {
+  const mounted = quietly(() => readGenesisFile(genesis))
+  if (mounted === undefined || !isClosedChain(mounted.chainId)) return
+  const { chainId } = readGenesisFile(homePaths(home).genesis)
+  if (!isClosedChain(chainId))
+    throw new HomeError(
+      'wrong-genesis',
+      `${home} has the open chain "${chainId}", but the ConfigMap has the closed "${mounted.chainId}"; put the old genesis file back, or delete the ConfigMap and the pods' claims to start over`,
+    )
 }
 
 /** Exists from when the loss of a validator's keys is noticed until its home is whole. An operator deletes it to give up. */

@@ -101,7 +101,7 @@ function selects({ matchLabels = {}, matchExpressions = [] }: Selector, labels: 
 /** Names the first of these pods that is missing or not ready, if any. */
 function unreadyOf(pods: ReadonlyMap<string, PodObject>, names: readonly string[]): string | undefined {
   const name = names.find((each) => !isReady(pods.get(each)))
-  return name && `${name} is not ready; see "kubectl logs ${name} --all-containers"`
+  return name && `${name} is not ready; see "kubectl logs ${name} --all-containers --ignore-errors"`
 }
 
 function isReady(pod: PodObject | undefined): boolean {
