@@ -20,7 +20,9 @@
 //   batches may take at most a quarter as much space as remains free, which caps one author at a fifth. Sybil
 //   identities can crowd out other untrusted peers, but not the partitions above.
 //
-// If a reserved partition is full, the batch overflows into the shared one, and the shared partition's quotas apply.
+// If a reserved partition is full, the batch overflows into the shared one, and the shared partition's quotas apply. A
+// valid batch can be larger than a lister's whole partition. One such batch per lister is exempt from those quotas, or
+// validators that hold different large batches could never agree on any of them.
 import type { PeerId, PublicKey, ValidatorIndex } from '../types/index.ts'
 
 /** How a batch reached this node. */
@@ -230,6 +232,11 @@ export class Shares {
     const { author, from, bytes } = arrival
     if (!this.#shared.hasRoomFor(bytes)) return { kind: 'refused', reason: 'full' }
     if (from.kind === 'block') return charge(bytes, [this.#shared])
+    const slot = this.#oversizeSlotFor(arrival)
+    if (slot !== undefined) {
+      this.#users.set(slot.key, slot)
+      return charge(bytes, [this.#shared, slot])
+    }
     const ofAuthor = this.#userOf(`author ${author}`)
     if (!this.#isWithinShare(ofAuthor, bytes, authorDivisor))
       return { kind: 'refused', reason: 'author-quota' }
@@ -240,6 +247,14 @@ export class Shares {
     const users = ofPeer === undefined ? [ofAuthor] : [ofAuthor, ofPeer]
     for (const user of users) this.#users.set(user.key, user)
     return charge(bytes, [this.#shared, ...users])
+  }
+
+  /** The lister's account for one batch that is larger than its partition, if this is such a batch and the account is free. */
+  #oversizeSlotFor({ from, bytes }: Arrival): Account | undefined {
+    const partition = from.kind === 'lister' ? this.#listers.get(from.validator) : undefined
+    if (partition === undefined || bytes <= partition.max.bytes) return undefined
+    const slot = this.#userOf(`oversize ${partition.key}`)
+    return slot.used.batches === 0 ? slot : undefined
   }
 
   /** Whether an author or peer (`user`) may add `bytes` to the shared partition. Afterwards, its usage times `divisor`

@@ -86,6 +86,20 @@ describe('the shared part', () => {
     assert.deepEqual(large('over', 60 * unitBytes + 1), { kind: 'refused', reason: 'author-quota' })
     assert.deepEqual(large('within', 60 * unitBytes), { kind: 'added' })
   })
+
+  test("takes one batch at a time that is larger than its lister's part, beyond the quotas", () => {
+    const pool = aPool()
+    const large = (name: string, from: Origin, units = 70) => {
+      const batch = aBatch(name, { by: 'large', sizeBytes: (units - 1) * unitBytes + 100 })
+      return pool.add({ batch, receivedAt: 1, from, isPinned: false })
+    }
+    const [added, refused] = [{ kind: 'added' }, { kind: 'refused', reason: 'author-quota' }]
+    assert.deepEqual([large('a', fromPeer('p')), large('a', fromLister(0))], [refused, added])
+    assert.deepEqual([large('b', fromLister(0)), large('b', fromLister(1))], [refused, added])
+    assert.deepEqual(large('c', fromLister(2), 161), { kind: 'refused', reason: 'full' })
+    pool.settle({ batchIds: [batchId('a')], messageIds: [], nextHeight: 2 })
+    assert.deepEqual(large('c', fromLister(0)), added)
+  })
 })
 
 describe('a spammer with ever new authors and peers', () => {
