@@ -85,8 +85,7 @@
 # --- Local limits (consensus limits are in the genesis file) ---
 
 # Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators need at
-# least 128 MiB to hold the largest batches of other validators, and 36 MB per validator to be sure that a
-# spammer cannot keep such batches from becoming final. (DISEQ_POOL_MAX_BYTES)
+# least 128 MiB to hold the largest batches of other validators. (DISEQ_POOL_MAX_BYTES)
 #poolMaxBytes: 268435456
 
 # Maximum number of batches in the pool. When it is full, new messages are rejected with 503.
