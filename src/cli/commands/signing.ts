@@ -2,6 +2,7 @@
 // was lost or its key was used elsewhere. `export`, `import` and `start-over` remain for existing scripts; `diseq
 // move` moves the record automatically.
 import { type Command, Option } from 'commander'
+import { waitingPeerId } from '../../home/key-rotation.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { type OpenedRecord, withSigningRecord } from '../../home/signing-file.ts'
 import { isThere } from '../../home/text.ts'
@@ -121,5 +122,10 @@ async function change({ home, json }: Options, { terminal }: Context, action: Ch
   else
     terminal.print(
       `${home}: signing will resume once peers have reported its previous signatures. Check with "diseq status".`,
+    )
+  // A snapshot from before a rotation has the new keys waiting, and finishing it again gives them an empty record.
+  if (waitingPeerId(home) !== undefined)
+    terminal.note(
+      'Warning: this does not cover the new keys in keys/next. If they may have signed, run "diseq keys --rotate --finish" and then repeat this command, both before you start the node, or they may double-sign.',
     )
 }
