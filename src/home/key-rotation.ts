@@ -19,6 +19,7 @@ import {
   readKeys,
   readVotingKeys,
 } from './keys.ts'
+import { quietly } from './root-access.ts'
 import { readFile } from './text.ts'
 
 interface Rotation {
@@ -49,6 +50,23 @@ export function nextKeysHome(home: string): string {
 export function waitingPeerId(home: string): PeerId | undefined {
   const next = join(homePaths(home).keys, nextFolder)
   return exists(homePaths(next).nodeSeed) ? peerIdOfHome(next) : undefined
+}
+
+/** Checks that a copy has the keys of one validator, although a rotation replaces them one at a time. Call it after copying
+ *  them. @throws HomeError */
+export function requireWholeKeySet(copy: string, home: string): void {
+  const next = join(homePaths(home).keys, nextFolder)
+  const textOf = (each: string, name: (typeof seeds)[number]) =>
+    quietly(() => readFile(homePaths(each)[name]).toString('hex'))
+  const isSame = (one: string, name: (typeof seeds)[number]) => textOf(one, name) === textOf(copy, name)
+  // In this order, a rotation that ends between the two checks fails the second.
+  const isHalfRotated =
+    exists(homePaths(next).votingSeed) && isSame(next, 'nodeSeed') && !isSame(next, 'votingSeed')
+  if (isHalfRotated || !seeds.every((name) => isSame(home, name)))
+    throw new HomeError(
+      'contradiction',
+      `${home}: its keys are being replaced; repeat the backup once that is complete, as after "diseq keys --rotate --finish"`,
+    )
 }
 
 /** Puts the waiting keys in place. After an interruption, the next call completes the work.

@@ -23,6 +23,7 @@ import { accountsPathOf, type Settings } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
+import { requireWholeKeySet } from '../key-rotation.ts'
 import { requireIntactKeys } from '../keys.ts'
 import { inDirectory } from '../root-directories.ts'
 import { isThere, readFile } from '../text.ts'
@@ -100,6 +101,7 @@ async function addPrivateFiles(options: BackupOptions, draft: string): Promise<P
   for (const name of [...keyNames, ...settingNames, 'peers.json'])
     copyIfThere(join(home, name), join(draft, name))
   copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
+  requireWholeKeySet(draft, home)
   await requireNoLostFiles(draft, options)
   const { denials } = homePaths(home)
   return isThere(denials) ? { denials: readFile(denials).toString() } : {}

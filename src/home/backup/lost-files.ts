@@ -5,7 +5,6 @@ import { dirname, join } from 'node:path'
 import type { Settings } from '../config.ts'
 import { isEncrypted } from '../encrypted-key.ts'
 import { HomeError } from '../home-error.ts'
-import { nextKeysHome } from '../key-rotation.ts'
 import { peerIdOfHome } from '../keys.ts'
 import { quietly } from '../root-access.ts'
 import type { SignerAddress } from '../signer-address.ts'
@@ -62,11 +61,6 @@ export async function requireNoLostFiles(
   // A signer's own home has no node key that could show a rotation, so any other file counts as one.
   const isSigners = !(nodeKey in listed) && !isDrafted(nodeKey)
   const hasNewVotingKey = !isSaved(votingKey) || oldText(votingKey) !== newText(votingKey)
-  if (hasNewNodeKey && !hasNewVotingKey && isThere(nextKeysHome(home)))
-    throw new HomeError(
-      'contradiction',
-      `${home}: only some of its keys are rotated; repeat the backup after "diseq keys --rotate --finish"`,
-    )
   if (hasNewNodeKey || (isSigners && hasNewVotingKey)) return
   const changed = [votingKey, vrfKey].find(
     (name) =>

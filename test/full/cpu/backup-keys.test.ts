@@ -16,7 +16,7 @@ import { genesisToJson } from '../../../src/codec/index.ts'
 import { backUp } from '../../../src/home/backup/backup.ts'
 import { loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home.ts'
-import { nextKeysHome } from '../../../src/home/key-rotation.ts'
+import { nextKeysHome, requireWholeKeySet } from '../../../src/home/key-rotation.ts'
 import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
 import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
@@ -121,16 +121,31 @@ test("a signer's backup is replaced after a rotation", async (t) => {
   assert.deepEqual(hashesIn(homePaths(backup).keys), hashesIn(paths.keys))
 })
 
-test('a backup keeps its keys while a rotation has replaced only some', async (t) => {
-  const { home, paths, save, isRefused } = aHome(t)
-  await save()
+test('a backup is refused while a rotation has replaced only some keys, even into a new directory', async (t) => {
+  const { home, paths, save } = aHome(t)
   writeFileSync(paths.config, `denylist: [${peerIdOfHome(home)}]\n`)
   writeKeys(nextKeysHome(home), randomKeys({ hasOwnVrfSecret: true }))
   for (const name of ['nodeSeed', 'vrfSeed', 'votingSeed'] as const) {
     copyFileSync(homePaths(nextKeysHome(home))[name], paths[name])
-    if (name !== 'votingSeed') await isRefused(/only some of its keys are rotated/)
+    if (name !== 'votingSeed') await refuses(/being replaced/, 'backup', `${home}.backup`, '--home', home)
   }
   await save()
+})
+
+test('a copy of keys that have been replaced since is refused', async (t) => {
+  const { home, backup, paths, save } = aHome(t)
+  await save()
+  requireWholeKeySet(backup, home)
+  rmSync(paths.vrfSeed)
+  assert.throws(() => requireWholeKeySet(backup, home), /being replaced/)
+})
+
+test('resuming warns that it does not cover the waiting keys of a rotation', async (t) => {
+  const { home } = aHome(t)
+  const resume = () => succeeds('signing', 'resume', '--home', home)
+  assert.doesNotMatch(await resume(), /Warning/)
+  writeKeys(nextKeysHome(home), randomKeys())
+  assert.match(await resume(), /does not cover the new keys/)
 })
 
 test('a backup has the keys and the date of its start, whatever happens while it copies the database', async (t) => {
