@@ -5,25 +5,32 @@ import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { explain } from '../../../src/cli/errors.ts'
 import { processTerminal } from '../../../src/cli/terminal.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
-import { writeLastBackup } from '../../../src/home/backup/last-backup.ts'
+import { readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { variablesIn } from '../../../src/service/environment-file.ts'
 import { type System, systemOf } from '../../../src/service/index.ts'
 import { repositoryIdOf } from '../../../src/service/restic.ts'
 
 const real = systemOf(process.env, process.cwd())
+const home = 'var/lib/diseq'
 const processId = 'var/lib/diseq/node.pid'
 const answer = (out = '') => Promise.resolve({ code: 0, out, err: '' })
+
+/** Today's installation requires a record that names the repository. A machine that skips its backups for speed writes no record,
+ *  and an earlier release's job, which on a server only its own installation would run, names no repository. */
+async function completeRecord(): Promise<void> {
+  const repositoryId = repositoryIdOf(variablesIn(readFileSync('etc/diseq/backup.env', 'utf8')))
+  if (existsSync('.no-backups')) writeLastBackup(home, { time: Date.now(), hasSucceeded: true, repositoryId })
+  const last = await readLastBackup(home)
+  if (existsSync('.release') && last !== undefined) writeLastBackup(home, { ...last, repositoryId })
+}
+
 const system: System = {
   ...real,
   run(command, variables, listeners) {
     const line = command.join(' ')
-    const isBackup = line === 'systemctl restart diseq-backup.service'
-    // A machine that skips its backups for speed still needs the record, without which the command fails.
-    if (isBackup && existsSync('.no-backups')) {
-      const repositoryId = repositoryIdOf(variablesIn(readFileSync('etc/diseq/backup.env', 'utf8')))
-      writeLastBackup('var/lib/diseq', { time: Date.now(), hasSucceeded: true, repositoryId })
-    }
-    if (command[0] === 'restic' || isBackup) return real.run(command, variables, listeners)
+    if (command[0] === 'restic') return real.run(command, variables, listeners)
+    if (line === 'systemctl restart diseq-backup.service')
+      return real.run(command, variables, listeners).finally(completeRecord)
     if (command[0] === 'getent') return answer(`${command[2]}:x:${process.getuid?.()}:${process.getgid?.()}:`)
     // The machine gives its node ports that no file names, so the command must not compare the settings.
     if (line === 'systemctl restart diseq.service') rmSync('var/lib/diseq/node.settings', { force: true })
