@@ -5,7 +5,7 @@ import { type Pace, paced } from '../util/steps.ts'
 import { commitmentSteps } from './commitment.ts'
 import { joinBlob, lastNamespaceOf } from './cut-blobs.ts'
 import { belowTail, blobNotFound, fromTheFuture, RpcError, wrongParams } from './errors.ts'
-import { joinedBytesMax, joinListed, listedBytesMax, listNamespaceOf } from './large-blobs.ts'
+import { joinedBytesMax, joinListed, listedBytesMax, listNamespaceOf, oldestPiece } from './large-blobs.ts'
 import { messageNamespaceOf } from './namespace.ts'
 import type { BlobPorts } from './ports.ts'
 
@@ -65,6 +65,8 @@ export class BlobChain {
     if (view.kind === 'genesis') return []
     const wanted = new Map<string | undefined, Wanted>()
     let listedBytes = 0
+    // Looked up at most once, because that decodes every validator set, and a block may have thousands of lists.
+    let oldest: Promise<number | undefined> | undefined
     for (const namespace of namespaces) {
       const name = messageNamespaceOf(namespace)
       const place = { ports: this.#ports, namespace: name, height, pace }
@@ -75,7 +77,8 @@ export class BlobChain {
         namespace,
         dataOf: async ({ data }) => {
           const leftBytes = Math.max(0, budget.leftBytes)
-          const joined = await joinListed(data, { ...place, budget })
+          oldest ??= oldestPiece(this.#ports, height)
+          const joined = await joinListed(data, { ...place, oldest: await oldest, budget })
           listedBytes += leftBytes - Math.max(0, budget.leftBytes)
           if (listedBytes <= listedBytesMax) return joined
           throw wrongParams('namespaces: their blobs are too large for one call; ask for at most 4 at a time')
@@ -86,6 +89,7 @@ export class BlobChain {
     for (const [index, { id, message }] of view.messages.entries()) {
       const found = wanted.get(message.namespace)
       if (found === undefined) continue
+      if (pace.isDue()) await pace.pause()
       const { namespace, dataOf } = found
       const data = await dataOf(message)
       if (data !== undefined && data.length > 0) joined.push({ namespace, data, index, id, message })

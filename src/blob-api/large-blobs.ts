@@ -36,11 +36,13 @@ export function listOfPieces(ids: readonly MessageId[]): Uint8Array {
 }
 
 export interface ListOptions {
-  readonly ports: Pick<BlobPorts, 'block' | 'firstHeight' | 'messagePositions' | 'validatorSet'>
+  readonly ports: Pick<BlobPorts, 'block' | 'firstHeight' | 'messagePositions'>
   /** The blob's DISEQ namespace. */
   readonly namespace: string
   /** Block of the list. */
   readonly height: Height
+  /** The result of `oldestPiece` for that block. */
+  readonly oldest: Height | undefined
   /** Shared by the namespace's lists in that block, in order; initially `joinedBytesMax`. */
   readonly budget: { leftBytes: number }
   readonly pace?: Pace
@@ -49,12 +51,11 @@ export interface ListOptions {
 /** Reassembles the blob whose pieces a message lists; undefined if the list is invalid or exceeds a limit.
  *  @throws RpcError if a piece has been pruned. */
 export async function joinListed(list: Uint8Array, options: ListOptions): Promise<Uint8Array | undefined> {
-  const { ports, namespace, height, budget } = options
+  const { ports, namespace, height, oldest, budget } = options
   const count = list.length / idBytes
   if (!Number.isInteger(count) || count > maxPieces) return undefined
   const text = Buffer.from(list).toString('hex')
   const ids = Array.from({ length: count }, (_, at) => text.slice(64 * at, 64 * (at + 1)) as MessageId)
-  const oldest = await oldestPiece(ports, height)
   const pieces: Uint8Array[] = []
   let blockHeight = 0
   let view: Awaited<ReturnType<BlobPorts['block']>>
@@ -82,7 +83,7 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
 
 /** The lowest height allowed for a piece, or undefined before the first era. With eras, some nodes lack older messages;
  *  lists were always sent right after their pieces. */
-async function oldestPiece(
+export async function oldestPiece(
   ports: Pick<BlobPorts, 'validatorSet'>,
   height: Height,
 ): Promise<Height | undefined> {

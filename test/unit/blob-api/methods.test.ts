@@ -185,6 +185,21 @@ test('lists in many namespaces cannot make one call assemble gigabytes', async (
   await assert.rejects(call('blob.GetAll', 1, namespaces), /too large for one call; ask for at most 4/)
 })
 
+test("a block's lists share one lookup of its validator set", async (t) => {
+  const { node, call } = methodsOf(t)
+  const namespace = `0x${Buffer.from(rollup, 'base64').toString('hex')}/l`
+  const lists = Array.from({ length: 50 }, (_, timestamp) => ({
+    namespace,
+    data: new Uint8Array(),
+    timestamp,
+  }))
+  await node.submitMessages(lists, { address: '' })
+  node.finalise()
+  const lookup = t.mock.method(node, 'validatorSet')
+  assert.equal(await call('blob.GetAll', 1, [rollup]), null)
+  assert.equal(lookup.mock.callCount(), 1)
+})
+
 test('invalid lists in many namespaces cannot make one call read thousands of blocks', async (t) => {
   const { node, call } = methodsOf(t)
   const namespaces = ['aa', 'bb', 'cc', 'dd', 'ee'].map(blobNamespace)
