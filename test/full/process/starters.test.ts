@@ -78,3 +78,16 @@ test('a node without a terminal outlives SIGHUP, which tools send after they rot
   await waitFor('the node answers', async () => (await fetch(`${address}/health/live`)).status === 200)
   assert.ok(isRunning(node))
 })
+
+test('SIGUSR1 does not open the debugger of a node', async (context) => {
+  const inspectorPort = await freePorts(1)
+  const env = { NODE_OPTIONS: `--inspect-port=${inspectorPort}` }
+  const { node, address } = await started(context, [process.execPath, commandFile, 'devnet'], env)
+  process.kill(node, 'SIGUSR1')
+  // A block takes longer than a signal.
+  const headers = { 'content-type': 'application/json' }
+  const body = JSON.stringify({ data: 'YQ==' })
+  const response = await fetch(`${address}/v1/messages?wait=final`, { method: 'POST', headers, body })
+  assert.equal(response.status, 200)
+  await assert.rejects(fetch(`http://127.0.0.1:${inspectorPort}/json/version`))
+})
