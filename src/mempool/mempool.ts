@@ -14,6 +14,7 @@ import { type Holder, LiveMessages } from './live-messages.ts'
 import { LoggedMessages } from './logged-messages.ts'
 import {
   type Charge,
+  type Oldest,
   type Origin,
   type PartName,
   type PartUse,
@@ -157,6 +158,8 @@ export class Mempool {
   #pinnedGoneBytes = 0
   #lastReceivedAt: TimeMs = 0
   #isHeldInOrder = true
+  /** The earliest receive time that a new batch can get (`keepOldest`). */
+  #earliestNewAt: TimeMs = 0
 
   constructor({
     maxBytes,
@@ -175,6 +178,17 @@ export class Mempool {
     this.#shares.reserveFor(authors)
   }
 
+  /** Makes room for these batches, whatever the quotas, but for one per validator at a time. Replaces the last call. */
+  reserveForOldest(oldest: readonly Oldest[]): void {
+    this.#shares.reserveForOldest(oldest)
+  }
+
+  /** Call with the receive time of the oldest batch that this validator lists. Its peers make room for only one such
+   *  batch at a time, so no batch that enters the pool later may count as older. */
+  keepOldest(receivedAt: TimeMs): void {
+    this.#earliestNewAt = receivedAt + 1
+  }
+
   /** Recomputes all expiries. Call when the results of `lastHeightOf` change. */
   redate(): void {
     for (const entry of this.#entries.values()) this.#live.redate(entry)
@@ -183,7 +197,7 @@ export class Mempool {
   /** Adds a valid batch that is not in the chain, or returns why it is refused. A known batch is left unchanged,
    *  except that `isPinned` pins it.
    *  @param receivedAt when this node first received the batch. If necessary, the pool raises this time above the
-   *  receive times of the batch's predecessors.
+   *  receive times of the batch's predecessors and of the oldest listed batch (`keepOldest`).
    *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
    *  detects expiry itself. The caller must list every final message, or that message would never leave the pool.
    *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
@@ -209,14 +223,17 @@ export class Mempool {
     const declared = predecessorsOf(batch).filter((id) => this.get(id)?.author === batch.author)
     if (live.size === 0 && declared.length === 0) return this.#refuse('no-new-message')
     const bytes = chargeOf(batch)
-    const admission = this.#shares.admit({ author: batch.author, from, bytes, isPinned })
+    const admission = this.#shares.admit({ id: batch.id, author: batch.author, from, bytes, isPinned })
     if (admission.kind === 'refused') return this.#refuse(admission.reason)
     const named = new Set(declared)
     const undeclared = isPinned ? this.tailsOf(batch.messages).filter((id) => !named.has(id)) : []
     const after = [...named, ...undeclared]
     const entry: Entry = {
       batch,
-      receivedAt: after.reduce((time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1), receivedAt),
+      receivedAt: after.reduce(
+        (time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1),
+        Math.max(receivedAt, this.#earliestNewAt),
+      ),
       charge: admission.charge,
       isPinned: false,
       liveCount: 0,
@@ -244,7 +261,8 @@ export class Mempool {
 
   /** Whether the quotas would admit another node's batch now. */
   hasRoomFor(batch: Batch, from: Origin): boolean {
-    return this.#shares.wouldAdmit({ author: batch.author, from, bytes: chargeOf(batch), isPinned: false })
+    const { id, author } = batch
+    return this.#shares.wouldAdmit({ id, author, from, bytes: chargeOf(batch), isPinned: false })
   }
 
   /** Whether the quotas would admit a batch of this node now, with so many messages of this total size. */

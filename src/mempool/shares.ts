@@ -20,10 +20,11 @@
 //   batches may take at most a quarter as much space as remains free, which caps one author at a fifth. Sybil
 //   identities can crowd out other untrusted peers, but not the partitions above.
 //
-// If a reserved partition is full, the batch overflows into the shared one, and the shared partition's quotas apply. A
-// valid batch can be larger than a lister's whole partition. One such batch per lister is exempt from those quotas, or
-// validators that hold different large batches could never agree on any of them.
-import type { PeerId, PublicKey, ValidatorIndex } from '../types/index.ts'
+// If a reserved partition is full, the batch overflows into the shared one, and the shared partition's quotas apply.
+//
+// A batch leaves only when enough validators hold it, so full pools with different contents would wait for each other
+// forever. To prevent that deadlock, a lister's partition may exceed its size by one batch: the oldest that it lists.
+import type { BatchId, PeerId, PublicKey, ValidatorIndex } from '../types/index.ts'
 
 /** How a batch reached this node. */
 export type Origin =
@@ -76,10 +77,18 @@ type Admission =
   | { readonly kind: 'refused'; readonly reason: Exclude<RefusalReason, 'no-new-message'> }
 
 interface Arrival {
+  /** Undefined for a batch that has not been made yet. */
+  readonly id?: BatchId
   readonly author: PublicKey
   readonly from: Origin
   readonly bytes: number
   readonly isPinned: boolean
+}
+
+/** The oldest batch in a validator's pool commitment. */
+export interface Oldest {
+  readonly validator: ValidatorIndex
+  readonly batchId: BatchId
 }
 
 /** Node keys of the validators, by index; undefined for those without power. */
@@ -133,8 +142,10 @@ export class Shares {
   readonly #max: Size
   #authors: ReadonlyMap<PublicKey, Account> = new Map()
   #listers: ReadonlyMap<ValidatorIndex, Account> = new Map()
-  /** Accounts of the authors and peers that currently use the shared partition. */
+  /** Accounts of the authors and peers that currently use the shared partition, and of the listers that exceed theirs. */
   readonly #users = new Map<string, Account>()
+  /** For each batch that is the oldest of some listers, those listers. */
+  #oldest: ReadonlyMap<BatchId, readonly Oldest[]> = new Map()
 
   /** @param max limits of the whole pool: bytes including memory overhead, and number of batches. */
   constructor({ max, reservedAuthors }: { readonly max: Size; readonly reservedAuthors: ReservedAuthors }) {
@@ -176,13 +187,19 @@ export class Shares {
     }
   }
 
+  /** Replaces the batches that may exceed their lister's partition. */
+  reserveForOldest(oldest: readonly Oldest[]): void {
+    this.#oldest = Map.groupBy(oldest, ({ batchId }) => batchId)
+  }
+
   /** Admits a batch and counts it against its quotas, or returns why the batch is refused. */
   admit(arrival: Arrival): Admission {
     const { from, bytes } = arrival
     if (from.kind === 'restored') return this.#admitRestored(arrival)
     const reserved = this.#reservedFor(arrival).find((account) => account.hasRoomFor(bytes))
     if (reserved !== undefined) return charge(bytes, [reserved])
-    return this.#admitToShared(arrival)
+    const shared = this.#admitToShared(arrival)
+    return shared.kind === 'admitted' ? shared : (this.#admitAsOldest(arrival) ?? shared)
   }
 
   wouldAdmit(arrival: Arrival): boolean {
@@ -228,15 +245,9 @@ export class Shares {
     return accounts
   }
 
-  #admitToShared(arrival: Arrival): Admission {
-    const { author, from, bytes } = arrival
+  #admitToShared({ author, from, bytes }: Arrival): Admission {
     if (!this.#shared.hasRoomFor(bytes)) return { kind: 'refused', reason: 'full' }
     if (from.kind === 'block') return charge(bytes, [this.#shared])
-    const slot = this.#oversizeSlotFor(arrival)
-    if (slot !== undefined) {
-      this.#users.set(slot.key, slot)
-      return charge(bytes, [this.#shared, slot])
-    }
     const ofAuthor = this.#userOf(`author ${author}`)
     if (!this.#isWithinShare(ofAuthor, bytes, authorDivisor))
       return { kind: 'refused', reason: 'author-quota' }
@@ -249,12 +260,16 @@ export class Shares {
     return charge(bytes, [this.#shared, ...users])
   }
 
-  /** The lister's account for one batch that is larger than its partition, if this is such a batch and the account is free. */
-  #oversizeSlotFor({ from, bytes }: Arrival): Account | undefined {
-    const partition = from.kind === 'lister' ? this.#listers.get(from.validator) : undefined
-    if (partition === undefined || bytes <= partition.max.bytes) return undefined
-    const slot = this.#userOf(`oversize ${partition.key}`)
-    return slot.used.batches === 0 ? slot : undefined
+  /** Admits a lister's oldest batch beyond that lister's partition, unless an earlier one is still there. */
+  #admitAsOldest({ id, bytes }: Arrival): Admission | undefined {
+    for (const { validator } of (id && this.#oldest.get(id)) ?? []) {
+      const partition = this.#listers.get(validator)
+      const excess = this.#userOf(`oldest ${validator}`)
+      if (partition === undefined || excess.used.batches > 0) continue
+      this.#users.set(excess.key, excess)
+      return charge(bytes, [partition, excess])
+    }
+    return undefined
   }
 
   /** Whether an author or peer (`user`) may add `bytes` to the shared partition. Afterwards, its usage times `divisor`

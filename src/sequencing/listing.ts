@@ -60,6 +60,15 @@ export function listBatches({
   return { time: entries.reduce((last, { receivedAt }) => Math.max(last, receivedAt), now), entries, batches }
 }
 
+/** The entry with the earliest time, and of several the one with the lowest id. An honest validator lists that batch in
+ *  every commitment until the batch leaves its pool. */
+export function oldestEntryOf({ entries }: Pick<PoolCommitment, 'entries'>): PoolCommitmentEntry | undefined {
+  return entries.reduce<PoolCommitmentEntry | undefined>(
+    (oldest, entry) => (entry.receivedAt < (oldest?.receivedAt ?? Infinity) ? entry : oldest),
+    undefined,
+  )
+}
+
 /** O3: each batch's receive time, adjusted to follow its predecessors' times. A batch is omitted if one of its
  *  predecessors is omitted, or if the adjusted time would be too far ahead of the clock. */
 function listedTimes(pool: readonly Candidate[], now: TimeMs): Map<BatchId, TimeMs> {
@@ -95,7 +104,9 @@ function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
     }
   }
   const { heads, merged } = queuesOf({ pool, previous, height, set, block, weigh })
-  take(heads, { bytes: Infinity, batches: entriesMax })
+  // The carried-over head may have predecessors here that its lister never received.
+  const headIds = new Set(heads.map(({ batch }) => batch.id))
+  take([...heads, ...withAncestors(pool, headIds)], { bytes: Infinity, batches: entriesMax })
   take(merged, {
     bytes: block.bytes * queuedPart,
     batches: Math.min(entriesMax, Math.ceil(limits.maxBlockBatches * queuedPart)),

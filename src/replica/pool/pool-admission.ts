@@ -5,7 +5,7 @@
 import { isTrailer, predecessorsOf, releasedBy } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { AddResult, Mempool, Origin } from '../../mempool/index.ts'
-import { checkReservedMessage, isReserved, oldestThatCounts } from '../../sequencing/index.ts'
+import { checkReservedMessage, isReserved, oldestEntryOf, oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Batch, BatchId, Height, MessageId, TimeMs } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
@@ -248,10 +248,18 @@ export class PoolAdmission {
   }
 
   #reviewOrphans(): void {
-    const { orphans, core, head } = this.#options
+    const { mempool, orphans, core, head } = this.#options
     if (orphans.count === 0) return
-    for (const commitment of [...head.state.lastBlock.commitments, ...core.commitments.values()])
-      if (commitment.height <= head.state.height + 1) orphans.onListed(commitment)
+    const commitments = [...head.state.lastBlock.commitments, ...core.commitments.values()].filter(
+      ({ height }) => height <= head.state.height + 1,
+    )
+    mempool.reserveForOldest(
+      commitments.flatMap((commitment) => {
+        const oldest = oldestEntryOf(commitment)
+        return oldest === undefined ? [] : { validator: commitment.validator, batchId: oldest.batchId }
+      }),
+    )
+    for (const commitment of commitments) orphans.onListed(commitment)
     this.#offerAgain(orphans.withRoom())
   }
 

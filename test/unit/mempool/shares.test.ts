@@ -86,19 +86,41 @@ describe('the shared part', () => {
     assert.deepEqual(large('over', 60 * unitBytes + 1), { kind: 'refused', reason: 'author-quota' })
     assert.deepEqual(large('within', 60 * unitBytes), { kind: 'added' })
   })
+})
 
-  test("takes one batch at a time that is larger than its lister's part, beyond the quotas", () => {
+describe("a lister's oldest batch", () => {
+  const large = (pool: Mempool, name: string) => {
+    const batch = aBatch(name, { sizeBytes: 400 * unitBytes })
+    return pool.add({ batch, receivedAt: 1, from: fromPeer('p'), isPinned: false }).kind
+  }
+  const oldest = (validator: number, name: string) => ({ validator, batchId: batchId(name) })
+
+  test('is admitted without room, and takes none from others', () => {
     const pool = aPool()
-    const large = (name: string, from: Origin, units = 70) => {
-      const batch = aBatch(name, { by: 'large', sizeBytes: (units - 1) * unitBytes + 100 })
-      return pool.add({ batch, receivedAt: 1, from, isPinned: false })
-    }
-    const [added, refused] = [{ kind: 'added' }, { kind: 'refused', reason: 'author-quota' }]
-    assert.deepEqual([large('a', fromPeer('p')), large('a', fromLister(0))], [refused, added])
-    assert.deepEqual([large('b', fromLister(0)), large('b', fromLister(1))], [refused, added])
-    assert.deepEqual(large('c', fromLister(2), 161), { kind: 'refused', reason: 'full' })
+    pool.reserveForOldest([oldest(0, 'a'), oldest(4, 'of no validator')])
+    const results = ['other', 'of no validator', 'a'].map((name) => large(pool, name))
+    assert.deepEqual(results, ['refused', 'refused', 'added'])
+    assert.deepEqual(flood(pool, fromPeer('p')), { count: 60, reason: 'author-quota' })
+  })
+
+  test('waits until the one before it has left', () => {
+    const pool = aPool()
+    pool.reserveForOldest([oldest(0, 'a')])
+    large(pool, 'a')
+    pool.reserveForOldest([oldest(0, 'b'), oldest(0, 'c'), oldest(1, 'c')])
+    assert.deepEqual([large(pool, 'b'), large(pool, 'c')], ['refused', 'added'])
     pool.settle({ batchIds: [batchId('a')], messageIds: [], nextHeight: 2 })
-    assert.deepEqual(large('c', fromLister(0)), added)
+    assert.equal(large(pool, 'b'), 'added')
+  })
+
+  test('stays the oldest if a batch that was received no later enters the pool after it was listed', () => {
+    const pool = aPool()
+    const receive = (name: string, receivedAt: number) =>
+      pool.add({ batch: aBatch(name), receivedAt, from: fromPeer('p'), isPinned: false })
+    receive('listed', 10)
+    pool.keepOldest(10)
+    for (const at of [5, 10, 20]) receive(`at ${at}`, at)
+    assert.deepEqual([...pool.held().values()], [10, 11, 11, 20])
   })
 })
 
