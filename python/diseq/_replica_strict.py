@@ -26,6 +26,7 @@ _PRAGMAS = [
     'legacy_alter_table = OFF',
     'reverse_unordered_selects = OFF',
 ]
+_HAS_OTHER_LIKE = "SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"
 _SQLITE_OK, _SQLITE_DENY, _SQLITE_PRAGMA, _SQLITE_TRANSACTION = 0, 1, 19, 22
 _NO_COMMIT = (
     'apply and init must not commit or roll back, as "with db", executescript and a plain Session of SQLAlchemy do; '
@@ -46,8 +47,10 @@ class Strictness:
         for pragma in _PRAGMAS:
             self._sql.execute(f'PRAGMA {pragma}')
         # This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
-        if self._sql.execute("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'").fetchall():
+        if self._sql.execute(_HAS_OTHER_LIKE).fetchall():
             self._sql.execute('PRAGMA case_sensitive_like = OFF')
+        if self._sql.execute(_HAS_OTHER_LIKE).fetchall():
+            raise _refusal('SQLite cannot reset LIKE during a query; finish every query first')
 
     def check(self) -> None:
         """Cheap unless the schema has changed. Raises ReplicaError `bad-database`."""

@@ -251,6 +251,12 @@ class Replicas(unittest.TestCase):
         self.assert_fails('bad-database', submit, replica, 'pay', 'key')
         self.assertEqual(log.sent, [])
 
+    def test_strict_refuses_to_start_if_a_query_keeps_like_case_sensitive(self) -> None:
+        db = self.open(':memory:')
+        db.execute('PRAGMA case_sensitive_like = ON')
+        with closing(db.execute('VALUES (1), (2)')):
+            self.assertRaisesRegex(diseq.ReplicaError, 'finish every query first', self.start, Log(), db, strict=True)
+
     def test_strict_takes_like_in_an_index(self) -> None:
         db = self.open()
         db.executescript("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")

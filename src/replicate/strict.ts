@@ -24,9 +24,10 @@ export class Strictness {
     if (sql.row('PRAGMA encoding')?.encoding !== 'UTF-8') throw refusal('the database is not in UTF-8')
     this.#useWal()
     for (const pragma of pragmas) sql.db.exec(`PRAGMA ${pragma}`)
+    const hasOtherLike = () => sql.row("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'") !== undefined
     // This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
-    if (sql.row("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"))
-      sql.db.exec('PRAGMA case_sensitive_like = OFF')
+    if (hasOtherLike()) sql.db.exec('PRAGMA case_sensitive_like = OFF')
+    if (hasOtherLike()) throw refusal('SQLite cannot reset LIKE during a query; finish every query first')
   }
 
   /** Cheap unless the schema has changed. @throws ReplicaError `bad-database` */

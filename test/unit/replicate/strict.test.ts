@@ -100,6 +100,10 @@ test('a strict replica takes LIKE in an index, and resets its case sensitivity',
   assert.equal(await run(open(t), { init, apply }), 1)
   const sensitive = open(t)
   sensitive.exec('PRAGMA case_sensitive_like = ON')
+  const unfinished = sensitive.prepare('VALUES (1), (2)').iterate()
+  unfinished.next()
+  await assert.rejects(run(sensitive, { apply }), /finish every query first/)
+  unfinished.return()
   assert.equal(await run(sensitive, { apply }), 1)
 })
 
