@@ -1,4 +1,5 @@
 // Companies launch a network by an earlier release's own launch page, and upgrade it under load and across eras.
+import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { basename } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -61,6 +62,25 @@ testWithReleases(
     t.diagnostic(consortium.load.summary)
   },
   { from: '0.7.0', skip },
+)
+
+testWithReleases(
+  'a request stays open while a consortium upgrades under load, and companies on both releases sign it',
+  async (t, release) => {
+    const consortium = await launch(t, release)
+    const validators = (name: string, words: string, ...shown: string[]) =>
+      consortium.server(name).type(`diseq validators ${words} --yes ${home}`, ...shown)
+    const proposed = await validators('anna', 'propose --set maxMessageBytes=310000 --publish')
+    const [id] = /^[0-9a-f]{20}$/m.exec(proposed) ?? assert.fail(proposed)
+    for (const name of ['anna', 'ben']) await upgrade(consortium, consortium.server(name))
+    await validators('ben', `sign ${id}`)
+    await consortium.assertWell()
+    await upgrade(consortium, consortium.server('cleo'))
+    await validators('dan', `sign ${id}`, '…in effect…')
+    await upgrade(consortium, consortium.server('dan'))
+    await consortium.assertWell()
+  },
+  { from: '0.8.0', to: '0.8.0', skip },
 )
 
 testWithReleases(

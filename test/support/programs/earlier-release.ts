@@ -18,7 +18,7 @@ export const upgradableReleases = {
   '0.5.0': '90ab3b13b87971227d5c6ab59b29a50bf536e66d',
   '0.6.0': '1a89b2c1b3c5c6cce5eef9c9599e9b6f6059f6c4',
   '0.7.0': 'a010f784219a1a4ce0b16c0901b3d20834c265d5',
-  '0.8.0': 'a665c8b67386e4c61f0bfd282df14c80692a8c28',
+  '0.8.0': 'c5f2221df33ca812e37e9969a4803880201ff8eb',
 }
 export const lastRelease = upgradableReleases['0.8.0']
 
