@@ -25,6 +25,9 @@ _PRAGMAS = [
     'ignore_check_constraints = OFF',
     'legacy_alter_table = OFF',
     'reverse_unordered_selects = OFF',
+    'count_changes = OFF',
+    'full_column_names = OFF',
+    'short_column_names = ON',
 ]
 _HAS_OTHER_LIKE = "SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"
 _SQLITE_OK, _SQLITE_DENY, _SQLITE_PRAGMA, _SQLITE_TRANSACTION = 0, 1, 19, 22

@@ -12,6 +12,9 @@ const pragmas = [
   'ignore_check_constraints = OFF',
   'legacy_alter_table = OFF',
   'reverse_unordered_selects = OFF',
+  'count_changes = OFF',
+  'full_column_names = OFF',
+  'short_column_names = ON',
 ]
 
 export class Strictness {

@@ -94,6 +94,31 @@ test('a strict replica turns on foreign keys and WAL mode, and no other does', a
   }
 })
 
+test("a strict replica resets each of SQLite's flags, unless it is known to change no result", async (t) => {
+  const harmless =
+    `analysis_limit application_id auto_vacuum automatic_index cell_size_check checkpoint_fullfsync
+    empty_result_callbacks fullfsync read_uncommitted secure_delete temp_store threads trusted_schema user_version
+    writable_schema`.split(/\s+/)
+  // These are not flags, or they make a replica fail.
+  const skipped = /_(version|count|limit|check|timeout)$|^(query_only|defer_foreign_keys)$/
+  const flagOf = (db: DatabaseSync, name: string) =>
+    Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0]
+  const reference = open(t)
+  await run(reference)
+  const flags = reference
+    .prepare('PRAGMA pragma_list')
+    .all()
+    .map(({ name }) => String(name))
+    .filter((name) => !harmless.includes(name) && !skipped.test(name))
+    .filter((name) => flagOf(reference, name) === 0 || flagOf(reference, name) === 1)
+  assert.ok(flags.length >= 8, flags.join())
+  for (const name of flags) {
+    const db = open(t, `PRAGMA ${name} = ${1 - flagOf(reference, name)}`)
+    await run(db)
+    assert.equal(flagOf(db, name), flagOf(reference, name), name)
+  }
+})
+
 test('a strict replica takes LIKE in an index, and resets its case sensitivity', async (t) => {
   const apply = (db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike
   const init = (db) => db.exec("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")
