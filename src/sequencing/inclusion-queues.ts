@@ -42,16 +42,9 @@ export function queuesOf({
   const cost: Cost = ({ batch }) => weigh(batch) / block.bytes + 1 / block.batches
   const carried = carriedOver(pool, previous, height)
   return {
-    heads: [carried, oldestOf(pool)].flatMap((queue) => queue.slice(0, 1)),
+    heads: [carried, pool].flatMap((queue) => queue.slice(0, 1)),
     merged: interleave([fairShares(pool, set, cost), carried, pool], cost),
   }
-}
-
-/** The batches with the earliest receive time, by id, as a commitment has them. */
-function oldestOf(pool: Queue): Queue {
-  return pool
-    .filter(({ receivedAt }) => receivedAt === pool[0]?.receivedAt)
-    .sort((a, b) => (a.batch.id < b.batch.id ? -1 : 1))
 }
 
 /** Batches that the previous block left out although its commitments listed them, round-robin across validators. The

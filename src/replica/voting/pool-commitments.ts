@@ -8,7 +8,7 @@ import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
-import { certainBatches, listBatches, oldestEntryOf, weightOf } from '../../sequencing/index.ts'
+import { certainBatches, listBatches, weightOf } from '../../sequencing/index.ts'
 import type { Batch, BatchId, BlockId, Height, PoolCommitment, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
@@ -92,7 +92,6 @@ export class PoolCommitments {
     })
     if (listing === undefined || (listing.entries.length === 0 && !evenIfEmpty)) return undefined
     for (const { batch } of listing.batches) batches.keep(batch, height)
-    mempool.keepOldest(oldestEntryOf(listing)?.receivedAt ?? 0)
     this.#lastHeight = height
     return { height, time: listing.time, entries: listing.entries }
   }

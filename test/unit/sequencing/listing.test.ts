@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { defaultLimits } from '../../../src/codec/index.ts'
 import { thresholdsOf } from '../../../src/quorum/index.ts'
-import { certainBatches, listBatches, oldestEntryOf, orderBatches } from '../../../src/sequencing/index.ts'
+import { certainBatches, listBatches, orderBatches } from '../../../src/sequencing/index.ts'
 import { fc } from '../../support/fast-check.ts'
 import { hashOf, sha256 } from './builders.ts'
 
@@ -237,22 +237,6 @@ describe('bounded wait', () => {
         blocksOf(inFourOrders(bytes), { rules: rulesWith({ entriesMax }), isDone }).length <= heightsMax,
       )
     })
-
-  test('of batches that were received at once, a validator always lists the same one as its oldest', () => {
-    const pool = ['a', 'b', 'c', 'd'].map((name) => aBatch(name, { bytes: 1_000 }))
-    const lowest = pool.map(({ batch }) => batch.id).sort()[0]
-    for (const order of [pool, pool.toReversed()])
-      for (const { batch, receivedAt } of pool) {
-        const previous = [{ validator: 1, entries: [{ batchId: batch.id, receivedAt }] }]
-        assert.equal(oldestEntryOf(list(order, { previous })).batchId, lowest)
-      }
-  })
-
-  test("another validator's oldest batch is listed with the predecessors that only this one has", () => {
-    const pool = [aBatch('own', { bytes: 1_000 }), ...aChain('x', 3, { bytes: 1_000, at: 1 })]
-    const previous = [{ validator: 1, entries: [{ batchId: idOf('x2'), receivedAt: 0 }] }]
-    assert.deepEqual(namesIn(list(pool, { previous })), ['own', 'x0', 'x1', 'x2'])
-  })
 
   test('a Byzantine validator that lists ever new batches of its own starves no other batch', () => {
     const pools = inFourOrders(10)
