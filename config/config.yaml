@@ -84,8 +84,8 @@
 
 # --- Local limits (consensus limits are in the genesis file) ---
 
-# Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators need at
-# least 128 MiB to hold the largest batches of other validators. (DISEQ_POOL_MAX_BYTES)
+# Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators, and
+# nodes that relay for others, need at least 128 MiB to hold the largest batches. (DISEQ_POOL_MAX_BYTES)
 #poolMaxBytes: 268435456
 
 # Maximum number of batches in the pool. When it is full, new messages are rejected with 503.

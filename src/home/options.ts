@@ -124,7 +124,7 @@ const options = {
   }),
   poolMaxBytes: option(integer({ min: MiB, max: 2 ** 40 }), 256 * MiB, limits, {
     description:
-      'Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators need at least 128 MiB to hold the largest batches of other validators.',
+      'Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators, and nodes that relay for others, need at least 128 MiB to hold the largest batches.',
   }),
   poolMaxBatches: option(integer({ min: 16, max: 10_000_000 }), 20_000, limits, {
     description:

@@ -6,8 +6,8 @@
 // message, one that the next block could include. It also stays while one of its predecessors is in the pool: in
 // A → B → C, removing B would let C overtake A.
 //
-// Quotas apply only on admission (`Shares`), and nothing is evicted. So a pinned batch, one that this node acknowledged
-// to a client with HTTP 202, survives a full pool.
+// Quotas apply only on admission (`Shares`), and evict nothing. A pinned batch, one that this node acknowledged
+// to a client with HTTP 202, also survives `removeUnpinned`.
 import { isReserved, isTrailer, predecessorsOf } from '../codec/index.ts'
 import type { Batch, BatchId, Height, Message, MessageId, PublicKey, TimeMs } from '../types/index.ts'
 import { type Holder, LiveMessages } from './live-messages.ts'
@@ -158,8 +158,6 @@ export class Mempool {
   #pinnedGoneBytes = 0
   #lastReceivedAt: TimeMs = 0
   #isHeldInOrder = true
-  /** The earliest receive time that a new batch can get (`keepOldest`). */
-  #earliestNewAt: TimeMs = 0
 
   constructor({
     maxBytes,
@@ -183,12 +181,6 @@ export class Mempool {
     this.#shares.reserveForOldest(oldest)
   }
 
-  /** Call with the receive time of the oldest batch that this validator lists. Its peers make room for only one such
-   *  batch at a time, so no batch that enters the pool later may count as older. */
-  keepOldest(receivedAt: TimeMs): void {
-    this.#earliestNewAt = receivedAt + 1
-  }
-
   /** Recomputes all expiries. Call when the results of `lastHeightOf` change. */
   redate(): void {
     for (const entry of this.#entries.values()) this.#live.redate(entry)
@@ -197,7 +189,7 @@ export class Mempool {
   /** Adds a valid batch that is not in the chain, or returns why it is refused. A known batch is left unchanged,
    *  except that `isPinned` pins it.
    *  @param receivedAt when this node first received the batch. If necessary, the pool raises this time above the
-   *  receive times of the batch's predecessors and of the oldest listed batch (`keepOldest`).
+   *  receive times of the batch's predecessors.
    *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
    *  detects expiry itself. The caller must list every final message, or that message would never leave the pool.
    *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
@@ -230,10 +222,7 @@ export class Mempool {
     const after = [...named, ...undeclared]
     const entry: Entry = {
       batch,
-      receivedAt: after.reduce(
-        (time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1),
-        Math.max(receivedAt, this.#earliestNewAt),
-      ),
+      receivedAt: after.reduce((time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1), receivedAt),
       charge: admission.charge,
       isPinned: false,
       liveCount: 0,
@@ -275,6 +264,13 @@ export class Mempool {
   remove(batchId: BatchId): void {
     const entry = this.#entries.get(batchId)
     if (entry !== undefined) this.#remove(entry)
+  }
+
+  /** Removes and returns the batches of other nodes: all at once, so that none stays without its predecessors. */
+  removeUnpinned(): BatchId[] {
+    const unpinned = [...this.#entries.values()].filter(({ isPinned }) => !isPinned)
+    for (const entry of unpinned) this.#remove(entry)
+    return unpinned.map(({ batch }) => batch.id)
   }
 
   /** Pins a batch. Returns false if it is not in the pool. */

@@ -31,6 +31,7 @@ import { SigningGate } from './signing/signing-gate.ts'
 import { signsAbove, SigningRecovery } from './signing/signing-recovery.ts'
 import { BlockRest } from './pool/block-rest.ts'
 import { EvidenceReports } from './pool/evidence-reports.ts'
+import { JamWatch } from './pool/jam-watch.ts'
 import { Lease } from './pool/lease.ts'
 import { openPool } from './pool/open-pool.ts'
 import { Orphans } from './pool/orphans.ts'
@@ -155,6 +156,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const poolWork = new PoolWork({ mempool, inputs, rest })
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
+  const jamWatch = new JamWatch({ core, clock })
   const lease = new Lease({ mempool, head })
   const own = new OwnBatches({
     genesis,
@@ -185,7 +187,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     spacingMinMs: settings.batchMaxDelayMs,
   })
   const evidence = new EvidenceReports({ genesis, store, head, submissions, transport, log, onFatal })
-  return { rest, poolWork, admission, own, renewal, submissionLog, submissions, evidence }
+  return { rest, poolWork, admission, jamWatch, own, renewal, submissionLog, submissions, evidence }
 }
 
 /** Second stage: nodes fetch batches that gossip lost, and build a block from the batches that validators list. */

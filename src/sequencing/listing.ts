@@ -60,8 +60,7 @@ export function listBatches({
   return { time: entries.reduce((last, { receivedAt }) => Math.max(last, receivedAt), now), entries, batches }
 }
 
-/** The entry with the earliest time, and of several the one with the lowest id. An honest validator lists that batch in
- *  every commitment until the batch leaves its pool. */
+/** The entry with the earliest time, and of several the first. */
 export function oldestEntryOf({ entries }: Pick<PoolCommitment, 'entries'>): PoolCommitmentEntry | undefined {
   return entries.reduce<PoolCommitmentEntry | undefined>(
     (oldest, entry) => (entry.receivedAt < (oldest?.receivedAt ?? Infinity) ? entry : oldest),
@@ -104,9 +103,7 @@ function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
     }
   }
   const { heads, merged } = queuesOf({ pool, previous, height, set, block, weigh })
-  // The carried-over head may have predecessors here that its lister never received.
-  const headIds = new Set(heads.map(({ batch }) => batch.id))
-  take([...heads, ...withAncestors(pool, headIds)], { bytes: Infinity, batches: entriesMax })
+  take(heads, { bytes: Infinity, batches: entriesMax })
   take(merged, {
     bytes: block.bytes * queuedPart,
     batches: Math.min(entriesMax, Math.ceil(limits.maxBlockBatches * queuedPart)),

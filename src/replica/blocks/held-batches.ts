@@ -120,9 +120,12 @@ export class HeldBatches {
   /** Like `save`, and in the same write deletes every batch that has no reason left. Call after each block. */
   collect(): Promise<void> {
     for (const entry of this.#entries.values()) {
-      if (this.#hasReason(entry)) continue
-      this.#drop(entry)
+      // A restart restores batches without checking their predecessors, so an orphan must not stay on disk.
+      const isAwaiting = entry.holds > 0
+      if (this.#hasReason({ ...entry, holds: 0 }) || (isAwaiting && entry.disk !== 'saved')) continue
       if (entry.disk === 'saved' || entry.disk === 'pinned') this.#removed.add(entry.batch.id)
+      if (isAwaiting) entry.disk = 'absent'
+      else this.#drop(entry)
     }
     return this.#write()
   }

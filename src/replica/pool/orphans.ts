@@ -19,8 +19,8 @@ export interface Orphan {
   from: Origin
   /** Predecessors that are in neither the pool nor the chain. Empty if the batch is only waiting for capacity. */
   readonly missing: Set<BatchId>
-  /** Whether the batch's predecessors are known to be no longer pending (O4). */
-  isReleased: boolean
+  /** Predecessors that are known to be no longer pending (O4). */
+  released: readonly BatchId[]
 }
 
 export class Orphans {
@@ -71,6 +71,10 @@ export class Orphans {
     this.#batches.release(orphan.batch)
     this.#bytes -= chargeOf(orphan.batch)
     this.#stopWaiting(orphan)
+  }
+
+  clear(): void {
+    for (const id of this.#orphans.keys()) this.remove(id)
   }
 
   /** Call when a batch has entered the pool. Returns the orphans that it unblocks. */
@@ -139,8 +143,8 @@ export class Orphans {
   #release(orphan: Orphan): boolean {
     if (orphan.missing.size === 0) return false
     this.#stopWaiting(orphan)
+    orphan.released = [...orphan.released, ...orphan.missing]
     orphan.missing.clear()
-    orphan.isReleased = true
     return true
   }
 

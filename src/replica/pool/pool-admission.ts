@@ -32,8 +32,8 @@ interface Offer {
   readonly from: Origin
   readonly isPinned: boolean
   readonly receivedAt: number
-  /** Whether the batch's predecessors are known to be no longer pending (O4). */
-  readonly isReleased: boolean
+  /** Predecessors that are known to be no longer pending (O4). */
+  readonly released: readonly BatchId[]
   readonly done: (result: Admitted) => void
 }
 
@@ -83,12 +83,12 @@ export class PoolAdmission {
     from: Origin
     isPinned: boolean
     receivedAt?: number
-    isReleased?: boolean
+    released?: readonly BatchId[]
   }): Promise<Admitted> {
     const { mempool, orphans, clock } = this.#options
-    const released = releasedBy(offer.batch)
-    if (released.length > 0) {
-      this.#offerAgain(orphans.onRelease(released, offer.batch.author))
+    const named = releasedBy(offer.batch)
+    if (named.length > 0) {
+      this.#offerAgain(orphans.onRelease(named, offer.batch.author))
       return Promise.resolve({ kind: 'release' })
     }
     if (!offer.isPinned && mempool.get(offer.batch.id) !== undefined)
@@ -102,8 +102,8 @@ export class PoolAdmission {
     this.#waitingBytes += offer.batch.bytes.length
     this.#count(offer.batch, 1)
     return new Promise((done) => {
-      const { receivedAt = clock.nowMs(), isReleased = false } = offer
-      this.#waiting.push({ ...offer, receivedAt, isReleased, done })
+      const { receivedAt = clock.nowMs(), released = [] } = offer
+      this.#waiting.push({ ...offer, receivedAt, released, done })
       if (!this.#isRunning) void this.#run()
     })
   }
@@ -131,6 +131,12 @@ export class PoolAdmission {
     const freed = gone.flatMap((id) => this.#options.orphans.onGone(id))
     this.#offerAgain(freed)
     this.#reviewOrphans()
+  }
+
+  /** K5: forgets the batches of other nodes, whose authors offer them again. Returns those that left the pool. */
+  dropOthers(): BatchId[] {
+    this.#options.orphans.clear()
+    return this.#options.mempool.removeUnpinned()
   }
 
   /** Resolves when all batches offered so far have been admitted or refused, or immediately if there are too many to
@@ -187,7 +193,7 @@ export class PoolAdmission {
     const added: BatchId[] = []
     const useless: BatchId[] = []
     for (const offer of offers) {
-      const { batch, from, isPinned, isReleased, receivedAt, done } = offer
+      const { batch, from, isPinned, released, receivedAt, done } = offer
       this.#options.batches.release(batch)
       this.#waitingBytes -= batch.bytes.length
       this.#count(batch, -1)
@@ -198,7 +204,7 @@ export class PoolAdmission {
       }
       const missing = this.#unpooledPredecessors(offer).filter((id) => !inChain.has(id))
       if (missing.length > 0 && mempool.get(batch.id) === undefined) {
-        this.#keepOrphan({ batch, from, missing: new Set(missing), isReleased })
+        this.#keepOrphan({ batch, from, missing: new Set(missing), released })
         done({ kind: 'orphan' })
         continue
       }
@@ -206,7 +212,7 @@ export class PoolAdmission {
       if (result.kind === 'added') added.push(batch.id)
       if (result.kind === 'refused' && result.reason === 'no-new-message') useless.push(batch.id)
       // Dropping a batch for lack of room would stall its successors until its author retransmits it (K4).
-      else if (result.kind === 'refused') this.#keepOrphan({ batch, from, missing: new Set(), isReleased })
+      else if (result.kind === 'refused') this.#keepOrphan({ batch, from, missing: new Set(), released })
       done(result)
     }
     this.#offerAgain([
@@ -223,10 +229,13 @@ export class PoolAdmission {
 
   /** Predecessors that the batch must wait for, unless they are in the chain. A batch restored from disk waits for
    *  none, because such batches are offered in order. */
-  #unpooledPredecessors({ batch, from, isReleased }: Offer): BatchId[] {
+  #unpooledPredecessors({ batch, from, released }: Offer): BatchId[] {
     const { mempool, orphans } = this.#options
-    if (isReleased || from.kind === 'restored') return []
-    return predecessorsOf(batch).filter((id) => mempool.get(id) === undefined && !orphans.isGone(id))
+    if (from.kind === 'restored') return []
+    const gone = new Set(released)
+    return predecessorsOf(batch).filter(
+      (id) => mempool.get(id) === undefined && !gone.has(id) && !orphans.isGone(id),
+    )
   }
 
   #keepOrphan(orphan: Orphan): void {
@@ -239,11 +248,11 @@ export class PoolAdmission {
    *  predecessor. */
   #offerAgain(freed: readonly Orphan[]): void {
     const { orphans } = this.#options
-    for (const { batch, from, isReleased } of freed.filter(
+    for (const { batch, from, released } of freed.filter(
       ({ batch }) => orphans.get(batch.id) !== undefined,
     )) {
       orphans.remove(batch.id)
-      void this.offer({ batch, from, isPinned: false, isReleased })
+      void this.offer({ batch, from, isPinned: false, released })
     }
   }
 

@@ -112,16 +112,6 @@ describe("a lister's oldest batch", () => {
     pool.settle({ batchIds: [batchId('a')], messageIds: [], nextHeight: 2 })
     assert.equal(large(pool, 'b'), 'added')
   })
-
-  test('stays the oldest if a batch that was received no later enters the pool after it was listed', () => {
-    const pool = aPool()
-    const receive = (name: string, receivedAt: number) =>
-      pool.add({ batch: aBatch(name), receivedAt, from: fromPeer('p'), isPinned: false })
-    receive('listed', 10)
-    pool.keepOldest(10)
-    for (const at of [5, 10, 20]) receive(`at ${at}`, at)
-    assert.deepEqual([...pool.held().values()], [10, 11, 11, 20])
-  })
 })
 
 describe('a spammer with ever new authors and peers', () => {

@@ -44,6 +44,17 @@ test('a batch is held until every copy that awaits admission has been answered',
   assert.equal(batches.get(one.id), undefined)
 })
 
+test('a listed batch that has become an orphan is held, but not on disk', async () => {
+  const { batches, disk, complete } = anOwner()
+  batches.keep(one, 1)
+  await Promise.all([batches.save(), complete()])
+  assert.equal(disk.size, 1)
+  batches.hold(one)
+  batches.settle(1)
+  await Promise.all([batches.collect(), complete()])
+  assert.deepEqual([batches.get(one.id), disk.size], [one, 0])
+})
+
 test('a batch that a block needs is held when it arrives, until the height is over', async () => {
   const { batches } = anOwner()
   batches.need(one.id)

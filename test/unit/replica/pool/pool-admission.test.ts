@@ -180,3 +180,18 @@ test('orphans take bounded room', async () => {
     await receive(after({ id: '00'.repeat(32) }, `${count}`.padEnd(250_000)))
   assert.equal(orphans.count, 132)
 })
+
+test('after a jam was cleared, a batch waits for its dropped predecessors, even if it was just released from others', async () => {
+  const { chain, admission, receive, pooled } = await anAdmission()
+  const [first, lost] = ['first', 'lost'].map((text) => chain.batch([aMessage(text)]))
+  const second = chain.batch([aMessage('second'), aMessage('more'), trailerOf([first.id, lost.id])])
+  admission.addOwn(chain.batch([aMessage('own')]))
+  await receive(first)
+  await receive(second)
+  const released = receive(chain.batch([releaseOf([second.id], { nonce: 0, maxMessageBytes: 1_000 })]))
+  assert.deepEqual(admission.dropOthers(), [first.id])
+  await released
+  assert.deepEqual(pooled(), ['own'])
+  await receive(first)
+  assert.deepEqual(pooled(), ['own', 'first', 'second'])
+})
