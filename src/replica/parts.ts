@@ -156,7 +156,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const poolWork = new PoolWork({ mempool, inputs, rest })
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
-  const jamWatch = new JamWatch({ core, clock })
+  const jamWatch = new JamWatch({ core, mempool, clock })
   const lease = new Lease({ mempool, head })
   const own = new OwnBatches({
     genesis,

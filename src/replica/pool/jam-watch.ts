@@ -1,9 +1,10 @@
 // Detects a jammed pool (protocol K5). A full pool admits each validator's oldest batch (mempool/shares.ts), so that batch
 // is final after about one block per validator. But an author can release a batch falsely at some validators (O4). They
 // then disagree on its predecessors, and may each wait for the others.
+import type { FinalBlock } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import { oldestEntryOf } from '../../sequencing/index.ts'
-import type { BatchId, Block } from '../../types/index.ts'
+import type { Mempool } from '../../mempool/index.ts'
+import type { BatchId } from '../../types/index.ts'
 import type { Clock } from '../ports.ts'
 
 /** Far longer than the oldest batch waits otherwise. Blocks alone can be quicker than fetching a large batch. */
@@ -11,31 +12,35 @@ const jammedAfter = { blocks: 16, blocksPerValidator: 4, ms: 20_000 } as const
 
 interface JamWatchOptions {
   readonly core: Pick<CoreState, 'context'>
+  readonly mempool: Pick<Mempool, 'oldest'>
   readonly clock: Pick<Clock, 'elapsedMs'>
 }
 
 export class JamWatch {
   readonly #options: JamWatchOptions
-  /** This validator's oldest batch, and the number of blocks whose commitments say so. */
-  #oldest: { readonly id: BatchId; readonly sinceMs: number; blocks: number } | undefined
+  /** The pool's oldest batch after the last block. */
+  #oldest: BatchId | undefined
+  /** The time and the blocks since one included the oldest batch. An expiry is no progress, because an author can plan it. */
+  #wait = { sinceMs: 0, blocks: 0 }
 
   constructor(options: JamWatchOptions) {
     this.#options = options
   }
 
-  /** Call with each final block. Returns true once per jam. Only blocks with this validator's commitment count, so a
-   *  validator that is slow or cut off keeps its pool. */
-  isJammedAfter({ commitments }: Pick<Block, 'commitments'>): boolean {
-    const { voters, leaders } = this.#options.core.context
-    const own = commitments.find(({ validator }) => validator === voters.self)
-    const id = own && oldestEntryOf(own)?.batchId
-    if (id === undefined) return false
-    const nowMs = this.#options.clock.elapsedMs()
-    if (this.#oldest?.id !== id) this.#oldest = { id, sinceMs: nowMs, blocks: 0 }
-    this.#oldest.blocks += 1
+  /** Call with each final block, once the pool has been updated. Returns true once per jam. Only blocks with this
+   *  validator's commitment count, so a validator that is slow or cut off keeps its pool. */
+  isJammedAfter({ block, batches }: Pick<FinalBlock, 'block' | 'batches'>): boolean {
+    const { core, mempool, clock } = this.#options
+    const { voters, leaders } = core.context
+    const nowMs = clock.elapsedMs()
+    const before = this.#oldest
+    this.#oldest = mempool.oldest(1)[0]?.batch.id
+    if (before === undefined || this.#oldest === undefined || batches.some(({ id }) => id === before))
+      this.#wait = { sinceMs: nowMs, blocks: 0 }
+    else if (block.commitments.some(({ validator }) => validator === voters.self)) this.#wait.blocks += 1
     const isJammed =
-      this.#oldest.blocks >= jammedAfter.blocks + jammedAfter.blocksPerValidator * leaders.length &&
-      nowMs - this.#oldest.sinceMs >= jammedAfter.ms
+      this.#wait.blocks >= jammedAfter.blocks + jammedAfter.blocksPerValidator * leaders.length &&
+      nowMs - this.#wait.sinceMs >= jammedAfter.ms
     if (isJammed) this.#oldest = undefined
     return isJammed
   }
