@@ -134,11 +134,14 @@ const addressFaults: Record<AddressFault, (address: Address, tools: Tools) => He
   'proxy-502': (address) => interfere(address, (_, receiver) => respond(receiver, 502)),
   'proxy-503': sometimes((_, receiver) => respond(receiver, 503)),
   redirect: (address, { scenario, random }) => {
-    const targets = [
-      originOf('node0'),
-      originOf('node1'),
-      ...(scenario.isForeignOld ? [] : [originOf('foreign')]),
-    ]
+    // No client can keep an old node behind a redirect from storing its messages, also where it has taken over an address.
+    const isForeign = (name: string) =>
+      name === 'foreign' ||
+      scenario.faults.some((fault) => fault.kind === 'other-chain' && fault.address === name)
+    const targets = (['node0', 'node1', 'foreign'] as const)
+      .filter((name) => !(scenario.isForeignOld && isForeign(name)))
+      .map(originOf)
+    if (targets.length === 0) return nothing
     const [status, target] = [random.pick([301, 307, 308]), random.pick(targets)]
     return interfere(address, ({ path }, receiver) => respond(receiver, status, { location: target + path }))
   },
