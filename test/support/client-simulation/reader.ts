@@ -44,6 +44,8 @@ export class Reader {
         await (kind === 'consume' ? this.#consume(signal) : this.#stream(signal))
         if (!signal.aborted) this.program.violate('reading', `${kind} has ended by itself`)
       })
+      // The requests that an abort cancels end in the same turn of the event loop, and report their failures then.
+      await clock.sleep(0)
       this.program.closeClient()
       if (error !== undefined) this.failures.push({ title: kind, error })
       await clock.sleep(500)
