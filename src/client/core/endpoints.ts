@@ -18,6 +18,8 @@ export class Endpoint {
   readonly origin: string
   /** The last node of the client's chain that has responded here. */
   nodeId: string | undefined
+  /** Whether several nodes of the client's chain have ever responded here. */
+  hasHadSeveralNodes = false
   /** Whether a proxy has refused the status request before any node responded, so that the node may be of any release. */
   isReleaseUnknown = false
   /** Whether the last request got its response from a node of the client's chain. */

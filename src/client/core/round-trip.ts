@@ -1,5 +1,6 @@
 // One HTTP request and its response, as bytes. Every request of a client passes through here: it is bounded by the call's
 // signal and the node's silence, its response must be of the client's chain, and what it shows of the node is recorded.
+import { withoutInstance } from './balancers.ts'
 import { Connections } from './connections.ts'
 import type { Endpoint } from './endpoints.ts'
 import { ClientError, cancelled, DeadConnection } from './errors.ts'
@@ -86,7 +87,10 @@ export class RoundTrip {
       this.#endpoint.awaitedHeight = Number.isSafeInteger(finalHeight) ? finalHeight : 0
     else if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
     if (response.status === 404) this.#endpoint.wasNotReady = response.headers.has('diseq-not-ready')
-    this.#endpoint.nodeId = nodeId ?? this.#endpoint.nodeId
+    const last = this.#endpoint.nodeId
+    this.#endpoint.nodeId = nodeId ?? last
+    this.#endpoint.hasHadSeveralNodes ||=
+      last !== undefined && withoutInstance(last) !== withoutInstance(nodeId ?? last)
     return response
   }
 

@@ -132,10 +132,11 @@ export class Destination {
   /** A node of release 0.4.0 and of another chain may take over the address at any time. So even where any of the chain's
    *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol CL1). */
   async #submit(context: OneNode, submission: Submission): Promise<Acknowledgement> {
-    this.#isShared ||= context.endpoints.balancers.isBalanced(context.node)
+    const { endpoints, node } = context
+    this.#isShared ||= endpoints.of(node).hasHadSeveralNodes && endpoints.balancers.isBalanced(node)
     if (this.#nodeId !== undefined || this.#isShared) return submitTo(context, submission, this.#nodeId)
     try {
-      return await submitTo(context, submission, context.endpoints.of(context.node).nodeId)
+      return await submitTo(context, submission, endpoints.of(node).nodeId)
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'refused' || error.status !== 412) throw error
       this.#isShared = true

@@ -142,6 +142,20 @@ test('a simulated client that spreads its load notices an old node of another ch
   })
 })
 
+test('a simulated client does not take an address for a load balancer because another chain has responded there', async () => {
+  for (let seed = 1; seed <= 4; seed++)
+    await passes({
+      seed,
+      isForeignOld: true,
+      writer: {
+        addresses: ['node0'],
+        isSpread: true,
+        steps: [2_000, 2_200, 2_250, 2_300, 2_350].map((atMs) => send(atMs)),
+      },
+      faults: [{ kind: 'other-chain', address: 'node0', atMs: 2_100, forMs: 3_000 }],
+    })
+})
+
 test('a simulated send that throws other-chain reports the failure of its other address', async () => {
   await passes({
     writer: { addresses: ['node1', 'untrusted'], steps: [send(4_100)] },
