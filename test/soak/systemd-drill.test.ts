@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../support/manual/steps.ts'
 import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
@@ -191,7 +191,8 @@ test('planted errors raise the alarm on a server upgraded from 0.8.0', {
   const [oldTarball, tarball] = [await story.site.pack(release, 'old'), await story.site.pack(root, 'new')]
   mkdirSync(join(story.site.shared, 'backup.anna.example'))
   story.servers.set('anna', await story.site.boot('anna'))
-  await story.server('anna').type(`cp ${oldTarball} .`)
+  // The launch page names today's tarball.
+  await story.server('anna').type(`cp ${oldTarball} ${basename(tarball)}`)
   await launchAlone(story.server('anna'), [1, 2, 3, 4, 5, 6, 8, 9])
   await story.tell(t, chapters, tarball)
 })
