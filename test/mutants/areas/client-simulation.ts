@@ -20,8 +20,8 @@ export default [
     name: 'unordered-post-names-no-node',
     patch: {
       file: 'client/writing/destination.ts',
-      from: 'context.endpoints.of(context.node).nodeId',
-      to: 'undefined',
+      from: 'submission, endpoints.of(node).nodeId',
+      to: 'submission, undefined',
     },
     killedBy: 'a simulated client that spreads its load notices an old node of another chain',
   },
@@ -53,8 +53,8 @@ export default [
       },
       {
         file: 'client/writing/destination.ts',
-        from: 'context.endpoints.of(context.node).nodeId',
-        to: 'undefined',
+        from: 'submission, endpoints.of(node).nodeId',
+        to: 'submission, undefined',
       },
     ],
     killedBy: 'a simulated client keeps its order when it fails over to a load balancer',
