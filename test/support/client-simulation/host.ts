@@ -15,7 +15,7 @@ interface HostOptions {
   readonly chain: Chain
   readonly node: SimulatedNode
   readonly peerId: PeerId
-  /** Like release 0.4.0, it ignores the chain that a request names. */
+  /** Like release 0.4.0, it ignores the chain that a request names, refuses `since` in a POST, and keeps its id when it restarts. */
   readonly isOld: boolean
 }
 
@@ -86,7 +86,7 @@ export class Host {
     const reset = () => finish('reset')
     const onBytes = (bytes: Buffer) => {
       if (!this.#open.has(reset)) return
-      const body = hasHead ? bytes : readHead(bytes, receiver)
+      const body = hasHead ? bytes : readHead(bytes, receiver, this.#options.isOld)
       hasHead = true
       if (body.length > 0) receiver.data(body)
     }
@@ -134,18 +134,20 @@ export class Host {
     const lines = Object.entries({ ...headers, 'content-length': Buffer.byteLength(body) })
       .filter(([name]) => !(this.#options.isOld && name === 'diseq-genesis-hash'))
       .map(([name, value]) => `${name}: ${value}\r\n`)
-    return `${method} ${path} HTTP/1.0\r\n${lines.join('')}\r\n${body}`
+    const target = this.#options.isOld && method === 'POST' ? path.replace('since=', 'unknown=') : path
+    return `${method} ${target} HTTP/1.0\r\n${lines.join('')}\r\n${body}`
   }
 }
 
 /** Passes on the head, which Node writes in one piece, and returns the rest. */
-function readHead(bytes: Buffer, receiver: Receiver): Buffer {
+function readHead(bytes: Buffer, receiver: Receiver, isOld: boolean): Buffer {
   const end = bytes.indexOf('\r\n\r\n')
   const [first = '', ...lines] = bytes.subarray(0, end).toString().split('\r\n')
   const headers = lines.map((line) => {
     const colon = line.indexOf(':')
     return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()]
   })
-  receiver.head(Number(first.split(' ')[1]), Object.fromEntries(headers))
+  const known = headers.filter(([name]) => !(isOld && name === 'diseq-instance'))
+  receiver.head(Number(first.split(' ')[1]), Object.fromEntries(known))
   return bytes.subarray(end + 4)
 }
