@@ -1,7 +1,7 @@
 // Reads a namespace like a log, and lists namespaces. These routes carry no proofs: the client trusts the node.
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
-import type { LogPage, NamespaceList } from '../../types/index.ts'
+import type { LogPage, NamespaceList, TimeMs } from '../../types/index.ts'
 import type { Lane } from '../budget/read-budget.ts'
 import { laneOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
@@ -102,14 +102,17 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
       path,
       { schema: { ...common, ...schema }, config: { shows: 'namespaces', isUnproven: true } },
       async ({ params, query }, reply) => {
-        const wanted = await queryOf(ports, { ...query, ...params })
+        const since = query.since === undefined ? undefined : timeOf(query.since)
+        const wanted = await queryOf(ports, { ...query, ...params }, since)
         const pace = await takeTurn(reply, laneOfLog(reply, wanted, ports.tipHeight()))
         // Genesis has no messages.
         requireKept(ports, Math.max(1, Math.min(wanted.low.height, wanted.high.height)))
         const found = await ports.readLog(wanted, pace)
         if (found === undefined) throw notIndexed(ports)
         const { next, isEnd, height } = found
-        const messages = onDemand(found.messages, ({ height, index, id, time, message }) => ({
+        // Blocks from before `since` may have arrived after the search for its height, as on a node that is catching up.
+        const recent = found.messages.filter(({ time }) => time >= (since ?? 0))
+        const messages = onDemand(recent, ({ height, index, id, time, message }) => ({
           height,
           index,
           id,
@@ -126,8 +129,12 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
     )
 }
 
-async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQuery> {
-  const { namespace = '', from, to, since } = parameters
+async function queryOf(
+  ports: ApiPorts,
+  parameters: LogParameters,
+  since: TimeMs | undefined,
+): Promise<LogQuery> {
+  const { namespace = '', from, to } = parameters
   requireNamespace(namespace)
   const isReverse = parameters.order === 'desc'
   const [lowest, highest] = isReverse ? [to, from] : [from, to]
@@ -138,7 +145,7 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
     const sentence = `This node is behind: it does not have block ${high.height} yet; retry later.`
     throw new ApiError('not-ready', sentence, { retryAfterSeconds: 1 })
   }
-  const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
+  const sinceHeight = since === undefined ? undefined : await ports.heightAt(since)
   let low = positionOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
   if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }
   return { namespace, low, high, isReverse, limit: Math.max(1, numberOf(parameters.limit, limits)) }

@@ -35,7 +35,7 @@ export function heightOf(text: string): number {
 export const sinceParam = {
   type: 'string',
   description:
-    'Only blocks at or after this time: RFC 3339 with a time zone, or milliseconds since the Unix epoch. A time after the latest block selects the next block.',
+    'Only blocks at or after this time: RFC 3339 with a time zone, or milliseconds since the Unix epoch. Repeat it with each page or reconnection, because a node may still lack earlier blocks.',
 } as const
 
 /** @throws ApiError if the text is not what `sinceParam` describes. */

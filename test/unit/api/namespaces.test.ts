@@ -62,6 +62,24 @@ test('since starts at the first block of that time or later, and needs a time zo
   }
 })
 
+test('since leaves out older blocks that arrive after the search for its height', async (t) => {
+  for (const [order, next] of [
+    ['asc', '10/0'],
+    ['desc', null],
+  ] as const) {
+    const { page, node, addBlock, index } = await aServer(t)
+    const { heightAt } = node
+    t.mock.method(node, 'heightAt', async (time) => {
+      const height = await heightAt(time)
+      await addBlock(['a'])
+      await addBlock(['a'])
+      await settle(index)
+      return height
+    })
+    assert.deepEqual(await page(`since=${timeOf(9)}&order=${order}`), ['9/0', next, true])
+  }
+})
+
 test('a page of large messages ends early', async (t) => {
   const large = (at: number) => aMessage(String(at).padEnd(60_000), { namespace: 'a' })
   const chain = Array.from({ length: 20 }, (_, block) => [0, 1, 2, 3].map((at) => large(4 * block + at)))
