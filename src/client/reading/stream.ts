@@ -128,7 +128,9 @@ class Follower {
     } else if (update.kind === 'retry') this.retryMs = Math.min(update.ms, retryMaxMs)
     else if (update.kind === 'position') {
       this.#next = Math.max(next ?? 0, update.height + 1)
-      await onProgress?.({ height: this.#next - 1, genesisHash })
+      // A program that resumed from this report would get the messages before its start.
+      const isInsideBlock = this.#next === this.#range.start?.height && this.#range.start.index > 0
+      if (!isInsideBlock) await onProgress?.({ height: this.#next - 1, genesisHash })
     } else if (update.kind === 'block') {
       const { height } = update.block
       if (namespace === undefined && height > (next ?? height))

@@ -297,6 +297,17 @@ test('a stream takes positions and times as `read` does, and throws for anything
     await assert.rejects(read(bad), RangeError)
 })
 
+test('a stream that starts inside a block reports no progress before that block', async () => {
+  const heightsOf = async (from) => {
+    const heights: number[] = []
+    const { client } = aClient({ 'http://a': [`id: 4\n\n${block(5)}${block(6)}`] })
+    await Array.fromAsync(client.stream({ from, to: 6, onProgress: ({ height }) => heights.push(height) }))
+    return heights
+  }
+  assert.deepEqual(await heightsOf('5/0'), [4, 5, 6])
+  assert.deepEqual(await heightsOf('5/1'), [5, 6])
+})
+
 test('a stream reports its progress through a quiet namespace', async () => {
   const { client } = aClient({ 'http://a': [`${block(5)}id: 90\n\n`] })
   const heights: number[] = []
