@@ -233,8 +233,12 @@ export class StreamReaders {
   }
 
   #give(reader: Reader, event: StreamEvent): void {
+    const isSkipped = event.isQuiet || event.time < reader.since
+    // A reader of whole blocks would take those before `since` for a gap.
+    if (!isSkipped && reader.isPositionUnreported && reader.namespaces === undefined)
+      reader.sink.write(positionOf(reader), () => undefined)
     reader.next += 1
-    if (event.isQuiet || event.time < reader.since) {
+    if (isSkipped) {
       // The next heartbeat carries the position, which keeps sparse namespaces cheap.
       reader.isPositionUnreported = true
       return

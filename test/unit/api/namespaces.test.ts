@@ -171,8 +171,12 @@ test('a stream since a future time skips the blocks that become final before it'
   const { listen, node } = await aServer(t)
   // As if the request had arrived before block 3.
   node.heightAt = async () => 3
-  const reply = await fetch(`${await listen()}/v1/stream?since=${timeOf(6)}&to=7`)
+  const url = await listen()
+  const reply = await fetch(`${url}/v1/stream?since=${timeOf(6)}&to=7`)
   assert.deepEqual((await reply.text()).match(/\d+(?=\nevent: block)/g), ['6', '7'])
+  const client = new Client({ nodes: [url] })
+  const streamed = await Array.fromAsync(client.stream({ since: timeOf(6), to: 7 }), ({ height }) => height)
+  assert.deepEqual(streamed, [6, 7])
 })
 
 test('diseq follow --raw prints one full line per message, and an empty result gets a note', async (t) => {
