@@ -13,7 +13,8 @@ export interface ReadOptions {
   /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that any node retains, or the
    *  newest with `order: 'desc'`. */
   readonly from?: number | string | undefined
-  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
+  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. Pass it with every page, because
+   *  `next` may be before it. */
   readonly since?: Date | number | undefined
   /** The last block to read. The read fails if no node has it. */
   readonly to?: number | undefined

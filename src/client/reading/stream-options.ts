@@ -21,7 +21,8 @@ export interface FollowOptions {
   /** Called with the reason whenever a node is skipped, instead of the client's `onFailure`. */
   readonly onFailure?: (error: ClientError) => void
   /** Called when all blocks up to a height have been processed or skipped: after each block, and every 15 s in a quiet
-   *  namespace. Resume from `height + 1`, because the last block with messages may be pruned by then. */
+   *  namespace. Resume from `height + 1`, because the last block with messages may be pruned by then. Pass the same
+   *  `since` again, because that height may be before it. */
   readonly onProgress?: (progress: {
     readonly height: number
     readonly genesisHash: string | undefined
