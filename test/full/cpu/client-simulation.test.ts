@@ -131,7 +131,9 @@ test('simulated readers of several nodes make few requests while the chain is id
 })
 
 test('a simulated client that spreads its load notices an old node of another chain at a known address', async () => {
+  // Requests for a current node have `since`, which the foreign node would refuse anyway.
   await passes({
+    oldNodes: [0, 1],
     isForeignOld: true,
     writer: {
       addresses: ['node0', 'node1'],
@@ -146,6 +148,7 @@ test('a simulated client does not take an address for a load balancer because an
   for (let seed = 1; seed <= 4; seed++)
     await passes({
       seed,
+      oldNodes: [0],
       isForeignOld: true,
       writer: {
         addresses: ['node0'],

@@ -26,6 +26,15 @@ export default [
     killedBy: 'a simulated client that spreads its load notices an old node of another chain',
   },
   {
+    name: 'foreign-response-shows-a-balancer',
+    patch: {
+      file: 'client/writing/destination.ts',
+      from: 'endpoints.of(node).hasHadSeveralNodes && ',
+      to: '',
+    },
+    killedBy: 'a simulated client does not take an address for a load balancer',
+  },
+  {
     name: 'busy-node-has-its-own-deadline',
     patch: {
       file: 'client/core/requests.ts',
