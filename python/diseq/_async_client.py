@@ -18,6 +18,7 @@ from ._async_iterator import AsyncResumableIterator
 from ._delivery import Delivery, check_deliveries
 from ._errors import reading_arguments, waiting
 from ._failover import POLL_SECONDS, Failover
+from ._groups import require_whole_groups
 from ._items import Cursor, Item
 from ._messages import MAX_REQUEST_MESSAGES, Message, Position, Sent, id_of, require_message
 from ._mistakes import check_nonce
@@ -134,7 +135,10 @@ class AsyncClient:
                 raise
 
     async def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
-        """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any."""
+        """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any.
+
+        A message that is also sent outside the group may split it. `wait_many` checks the result for that.
+        """
         with Submission(messages, timeout, is_group=True) as submission:
             return await self._session().outbox.send(submission)
 
@@ -146,13 +150,16 @@ class AsyncClient:
         return (await self.wait_many([message], timeout=timeout))[0]
 
     async def wait_many(self, messages: Iterable[Sent | Message | str], *, timeout: float = 60) -> list[Position]:
-        """As `wait`, for all of the messages."""
+        """As `wait`, for all of the messages. Raises RefusedError if results of `send_group` are final, but apart."""
         require_timeout(timeout)
-        ids, session = [id_of(each) for each in messages], self._session()
+        listed, session = list(messages), self._session()
+        ids = [id_of(each) for each in listed]
         # The last lookup ends at the timeout, and its response takes time. A timeout of 0 still allows one.
         grace = max(POLL_SECONDS, 1 - timeout) + len(ids) / MAX_REQUEST_MESSAGES
         with waiting():
-            return await session.calls.run(session.positions_of(ids, timeout), timeout, grace=grace)
+            positions = await session.calls.run(session.positions_of(ids, timeout), timeout, grace=grace)
+            require_whole_groups(listed, positions)
+            return positions
 
     async def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
         """The signed message. To retry, send the result again: signing again makes a second message.

@@ -108,7 +108,10 @@ class Client:
                 raise
 
     def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
-        """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any."""
+        """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any.
+
+        A message that is also sent outside the group may split it. `wait_many` checks the result for that.
+        """
         return self._send(Submission(messages, timeout, is_group=True))
 
     def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
@@ -119,7 +122,7 @@ class Client:
         return self.wait_many([message], timeout=timeout)[0]
 
     def wait_many(self, messages: Iterable[Sent | Message | str], *, timeout: float = 60) -> list[Position]:
-        """As `wait`, for all of the messages."""
+        """As `wait`, for all of the messages. Raises RefusedError if results of `send_group` are final, but apart."""
         listed = list(messages)
         with waiting():
             return background().run(self._core.wait_many(listed, timeout=timeout))

@@ -1,6 +1,7 @@
 """One run of `consume`, on top of the verifier's consumer."""
 
 import asyncio
+import copy
 import logging
 import math
 import os
@@ -83,7 +84,8 @@ class Reading:
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
             listed = None if senders is None else read_file(os.fspath(senders), read_senders)
-        arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
+        # The consumer starts later, and the caller may change its dict meanwhile.
+        arguments = copy.deepcopy(cursor), first, math.inf if last is None else last, listed, trust._checkpoint
         warn = once_a_minute(_warn)
         self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from ._errors import Error, aborted, copy_of
 from ._failover import Patience
+from ._groups import as_group
 from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent
 from ._mistakes import checked
 from ._order import FirstAttempt
@@ -109,6 +110,9 @@ class Submission(Ledger):
     @property
     def namespaces(self) -> set[str | None]:
         return {each.namespace for each in self.unsent}
+
+    def result(self) -> list[Sent]:
+        return as_group(super().result()) if self.is_group else super().result()
 
     def wake(self) -> None:
         if self.waiter and not self.waiter.done():

@@ -33,6 +33,8 @@ class FakeNode(ThreadingHTTPServer):
         self.lookups: list[tuple[list[str], int]] = []
         """The ids and `waitMs` of each."""
         self.final: set[str] = set()
+        self.positions: dict[str, dict[str, int]] = {}
+        """Of the messages that are not the first of block 1."""
         self.held_count = self.connection_count = 0
         self.quota_bytes = math.inf
         """A write with more data is refused, and its client is told to return after `retry_after` seconds."""
@@ -82,7 +84,8 @@ class _Handler(BaseHTTPRequestHandler):
             if not node.final.issuperset(body['ids']):
                 self.hold(node.has_stopped, wait_ms / 1_000)
             states = [{'id': each, 'state': 'final' if each in node.final else 'unknown'} for each in body['ids']]
-            return self.respond(200, {'messages': [{**each, 'height': 1, 'index': 0} for each in states]})
+            placed = [{**each, 'height': 1, 'index': 0, **node.positions.get(each['id'], {})} for each in states]
+            return self.respond(200, {'messages': placed})
         write = [base64.b64decode(each['data']) for each in body]
         if sum(map(len, write)) > node.quota_bytes:
             node.refused_count += 1

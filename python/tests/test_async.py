@@ -238,6 +238,15 @@ class Async(unittest.IsolatedAsyncioTestCase):
             await self.client.send_many(rest)
         self.assertEqual(self.node.stored, [each.data for each in messages])
 
+    async def test_a_consumer_keeps_the_cursor_that_it_was_given(self) -> None:
+        cursor = {'height': 'the first'}
+        with mock.patch('diseq._reading.Consumer', side_effect=LookupError) as consumer:
+            items = self.client.consume('log', cursor=cursor)
+            cursor['height'] = 'another'
+            with self.assertRaises(LookupError):
+                await anext(items)
+        self.assertIn({'height': 'the first'}, consumer.call_args.args)
+
     async def test_a_consumer_that_starts_after_close_reads(self) -> None:
         items = self.client.consume('log')
         await self.client.close()

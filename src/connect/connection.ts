@@ -16,7 +16,8 @@ export interface CallLimits {
 export interface SubmitOptions extends CallLimits {
   /** Resolves when the messages are final, instead of when they are on a node's disk. */
   readonly wait?: 'final' | undefined
-  /** For `send`: sequences the messages atomically, adjacent and in this order in one block, or not at all. */
+  /** For `send`: sequences the messages atomically, adjacent and in this order in one block, or not at all, unless one
+   *  of them is also sent outside the group. `wait: 'final'` then throws. */
   readonly isGroup?: boolean
   /** Waits for an account's quota however long it takes, and is called before each pause. Throw to give up. */
   readonly onOverQuota?: (error: ClientError) => void

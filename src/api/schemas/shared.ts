@@ -238,7 +238,8 @@ const problem = objectOf(
     code: { type: 'string', enum: problemCodes, description: 'A stable, machine-readable error code.' },
     index: { ...u32, description: 'Zero-based index of the message that caused the error.' },
     ids: listOf(hexHash, {
-      description: 'Messages of a streamed request that were accepted before the error.',
+      description:
+        'Messages that were accepted before the error: those of a streamed request, or of a group that was split.',
     }),
     firstHeight: { ...integer, description: "With code pruned: this node's first block." },
     minSince: { ...integer, description: 'If a resend is too old: the lowest since that this node accepts.' },

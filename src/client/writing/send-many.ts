@@ -18,8 +18,8 @@ export interface SendOptions {
   readonly timeoutMs?: number | undefined
   /** Ends the call with a ClientError `aborted`. Messages that are not on their way yet are never sent. */
   readonly signal?: AbortSignal | undefined
-  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all. `VerifiedClient.group`
-   *  proves it. */
+  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all, unless one of them is
+   *  also sent outside the group. A wait for finality then throws. `VerifiedClient.group` proves a group. */
   readonly isGroup?: boolean
   /** Called when a node has acknowledged the messages, before waiting for finality. */
   readonly onAccepted?: () => void
@@ -60,6 +60,8 @@ export function callOptionsOf(
     warnOnce('send has both "wait" and "isFinalAwaited", and uses the latter')
   if (group !== undefined && (isGroup ?? group) !== group)
     warnOnce('send has both "group" and "isGroup", and uses the latter')
+  if (typeof (isGroup ?? group ?? false) !== 'boolean')
+    warnOnce('send ignores "isGroup" and "group" unless they are booleans')
   const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
   return {
     waitTimeoutMs: (isFinalAwaited ?? isWaitGiven) === true ? timeoutMs : undefined,

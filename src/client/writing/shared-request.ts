@@ -1,5 +1,6 @@
 // Sends several calls in one request, and gives each its own part of the result.
 import type { MessageId } from '../../types/index.ts'
+import { areAdjacent } from '../../util/adjacent.ts'
 import { ClientError, cancelled, isPruned, withOutcome } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { CallContext } from '../core/options.ts'
@@ -54,7 +55,10 @@ export async function sendCalls(
   const waits: Promise<unknown>[] = []
   for (const [timeoutMs, sharers] of byWait(parts))
     for (const [part, final] of statesOf(context, sharers, { node: reply.node, resendHook }, timeoutMs)) {
-      const states = final.then((settled) => marked(part, settled))
+      const states = final.then((settled) => {
+        if (part.call.options.isGroup) requireWholeGroup(reply.node, part.ids, settled)
+        return marked(part, settled)
+      })
       waits.push(states)
       part.call.resolve({ states })
     }
@@ -70,6 +74,14 @@ export async function sendCalls(
     () => waits.length === parts.length && onSettled(),
     () => undefined,
   )
+}
+
+/** An acknowledgement does not rule out that another node has a copy of one of the messages, which may be sequenced first.
+ *  @throws ClientError */
+function requireWholeGroup(node: string, ids: readonly MessageId[], states: readonly MessageState[]): void {
+  if (states.some(({ state }) => state !== 'final') || areAdjacent(states)) return
+  const sentence = 'the messages are final, but not as a group, because one of them was also sent outside it'
+  throw new ClientError('refused', sentence, { node, problemCode: 'not-a-group', ids })
 }
 
 function signalsOf(calls: readonly Call[]): (AbortSignal | undefined)[] {

@@ -5,6 +5,7 @@ import type { Mempool } from '../../mempool/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import { areAdjacent } from '../../util/adjacent.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
@@ -120,12 +121,7 @@ export class Submissions {
     const ids = prepared.map(({ id }) => id)
     const known = new Set(ids)
     const positions = await this.#options.store.messagePositions(ids)
-    const [first] = positions
-    const isFinal = positions.every(
-      (position, at) =>
-        position !== undefined && position.height === first?.height && position.index === first.index + at,
-    )
-    if (isFinal) return accepted(ids, known)
+    if (areAdjacent(positions)) return accepted(ids, known)
     const name = ids.join()
     const underWay = this.#groups.get(name)
     if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()

@@ -3,6 +3,11 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'split-group-reported-as-final',
+    patch: { file: 'util/adjacent.ts', from: ' && position.height === height', to: '' },
+    killedBy: 'a wait for a group succeeds only if its messages are final next to each other',
+  },
+  {
     name: 'log-emptied-before-its-batch-is-saved',
     patch: {
       file: 'replica/blocks/held-batches.ts',

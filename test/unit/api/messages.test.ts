@@ -317,6 +317,23 @@ test('passes a group on as one, and refuses it as lines or where it cannot be on
   assert.deepEqual([refused.statusCode, refused.json().code, refused.json().index], [409, 'not-a-group', 1])
 })
 
+test('wait=final responds with 409 if a group is final, but split', async (t) => {
+  const waitFor = async (elsewhere: string[], query = 'group=true&') => {
+    const { node, post } = callsTo(t)
+    for (const text of elsewhere) await post('/v1/messages', { data: encode(text) })
+    const submitted = node.nextSubmission()
+    const reply = post(`/v1/messages?${query}wait=final`, [{ data: encode('a') }, { data: encode('b') }])
+    await submitted
+    node.finalise()
+    const { statusCode, json } = await reply
+    return [statusCode, json().code, json().ids.length]
+  }
+  assert.deepEqual(await waitFor(['x']), [200, undefined, 2])
+  assert.deepEqual(await waitFor(['b']), [409, 'not-a-group', 2])
+  assert.deepEqual(await waitFor(['a', 'x']), [409, 'not-a-group', 2])
+  assert.deepEqual(await waitFor(['b'], ''), [200, undefined, 2])
+})
+
 test('reports no message as pending or unknown while the node lacks blocks that it has had', async (t) => {
   const { node, get, post } = callsTo(t)
   const [pending] = (await post('/v1/messages', { data: encode('a') })).json().ids

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { verifyGroup } from '../../../src/client/index.ts'
+import { Client, verifyGroup } from '../../../src/client/index.ts'
 import { assertProven, chainOf, idsOf } from '../../support/proven-chain.ts'
 
 test('proofs show a group only for neighbours in one block, in their order', async () => {
@@ -27,4 +27,32 @@ test('proofs show a group only for neighbours in one block, in their order', asy
   const detail = 'expected `ids` and `proofs` to be arrays'
   for (const given of [{ proofs: [] }, { ids: [x] }, { ids: x, proofs: [] }])
     assert.deepEqual(verifyGroup({ trust, ...given } as never), { ok: false, reason: 'malformed', detail })
+})
+
+test('a wait for a group succeeds only if its messages are final next to each other', async () => {
+  const ids = ['a', 'b']
+  const sendWith = (second: object, isGroup = true) => {
+    const states = [{ height: 5, index: 1 }, second].map((each, at) => ({
+      id: ids[at],
+      state: 'final',
+      ...each,
+    }))
+    const client = new Client({
+      nodes: ['http://node'],
+      fetch: async (url) => Response.json(String(url).includes('/states') ? { messages: states } : { ids }),
+    })
+    const messages = ids.map((text) => ({ data: Buffer.from(text) }))
+    return client.send(messages, { isGroup, wait: 'final' })
+  }
+  assert.equal((await sendWith({ height: 5, index: 2 })).length, 2)
+  assert.equal((await sendWith({ state: 'expired' }))[1].state, 'expired')
+  const split = { code: 'refused', problemCode: 'not-a-group', ids, mayBecomeFinal: true }
+  for (const [height, index] of [
+    [4, 2],
+    [5, 0],
+    [5, 3],
+  ]) {
+    await assert.rejects(sendWith({ height, index }), split)
+    assert.equal((await sendWith({ height, index }, false)).length, 2)
+  }
 })

@@ -17,6 +17,7 @@ test('the library warns once of each option that it ignores', () => {
     for (const _ of [1, 2]) new Client({ ...options, timeout: 5, absent: undefined })
     const client = new Client(options)
     await client.send({ data: Uint8Array.of(1) }, { waitFinal: true, wait: true, isFinalAwaited: false })
+    await client.send({ data: Uint8Array.of(1) }, { isGroup: 'true' })
     await client.wait('x', { waitTimeoutMs: 1, signal }).catch(() => {})
     const verified = new VerifiedClient(options)
     await verified.wait('x', { withTrie: true, timeoutMs: 1, signal }).catch(() => {})
@@ -31,6 +32,7 @@ test('the library warns once of each option that it ignores', () => {
     'diseq: Client has no option "timeout", and ignores it',
     'diseq: send has no option "waitFinal", and ignores it',
     'diseq: send has both "wait" and "isFinalAwaited", and uses the latter',
+    'diseq: send ignores "isGroup" and "group" unless they are booleans',
     'diseq: wait has no option "waitTimeoutMs", and ignores it',
     'diseq: VerifiedClient.send has no option "isGroup", and ignores it',
     'diseq: stream has no option "start", and ignores it',
