@@ -19,8 +19,9 @@ const [network] = soakSample(['lan', 'regions'], 1 / 2)
 const blocks = isLong ? 300 : 50
 
 for (const validators of isLong ? [4, 10] : [4]) {
-  // Long enough for each member of a coalition to spend its one full timeout.
-  const warmUpBlocks = validators === 4 ? 50 : 400
+  // Long enough for each member of a coalition to spend its one full timeout. With some seeds, even a sole member
+  // does so only after block 50.
+  const warmUpBlocks = isLong ? 400 : 50
   const setup = { seed: testSeed, settings, validators, network, load: 'busy', warmUpBlocks, blocks } as Setup
 
   test(`slow validators meet the target: ${validators} validators, ${network}`, async () => {
@@ -32,8 +33,10 @@ for (const validators of isLong ? [4, 10] : [4]) {
 
   test(`honest validators lose at most 3% against fixed timeouts: ${validators} validators, ${network}`, async () => {
     const fixed = { ...settings, viewTimeoutMinMs: settings.viewTimeoutMs }
-    const before = await measureLatency({ ...setup, settings: fixed, blocks: 300 }, { kind: 'none' })
-    const { p50Ms } = await measureLatency({ ...setup, blocks: 300 }, { kind: 'none' })
+    // With a fresh seed, two medians of 300 blocks can differ by 3% by chance.
+    const honest = { ...setup, blocks: isLong ? 1_200 : 300 }
+    const before = await measureLatency({ ...honest, settings: fixed }, { kind: 'none' })
+    const { p50Ms } = await measureLatency(honest, { kind: 'none' })
     assert.ok(p50Ms <= 1.03 * before.p50Ms, `seed ${testSeed}: ${p50Ms} ms instead of ${before.p50Ms}`)
   })
 }
