@@ -137,7 +137,9 @@ export class Submissions {
         positions[at] !== undefined || this.#waiters.has(id) || (!isPendingAsGroup && mempool.hasMessage(id)),
     )
     if (elsewhere >= 0) {
-      const reason = 'this message was already sent outside this group; give it another timestamp'
+      // This may be the resend of a group that was split, all of whose messages are final.
+      const reason =
+        'this message is already final or pending, but not as part of this whole group; look up each message before you send it with another timestamp'
       return refused('not-a-group', reason, elsewhere)
     }
     // Pruning may have deleted the group's ids since `prepareRetry` found them.
