@@ -131,7 +131,7 @@ async function submitPart(
       await giveUp(context, resending, old, tooOld)
       return submitPart(context, resending, { messages, isGroup })
     }
-    if (!(error instanceof ClientError)) throw error
+    if (!(error instanceof ClientError) || error.code === 'other-chain') throw error
     if (isGroup && error.problemCode === 'not-a-group' && maySplitAt(context)) {
       // Part of the group is final or pending in another batch. While it is pending, the group may still become final whole.
       // A proxy that allows only writes hides which it is, so only a lasting refusal splits the group.

@@ -90,8 +90,9 @@ export function submitTo(
       return await post(context, submission, { nodeId, height })
     } catch (error) {
       const endpoint = endpoints.of(node)
-      if (error instanceof ClientError && error.status === 400 && endpoint.isReleaseUnknown) {
-        // A node of release 0.7.0 or earlier refuses `since`.
+      const isBadRequest = error instanceof ClientError && error.code === 'refused' && error.status === 400
+      if (isBadRequest && endpoint.isReleaseUnknown) {
+        // A node of release 0.7.0 or earlier refuses `since`. One of another chain must not get the request without it.
         endpoint.isReleaseUnknown = false
         return post(context, submission, { nodeId, height })
       }

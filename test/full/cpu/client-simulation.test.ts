@@ -144,6 +144,21 @@ test('a simulated client that spreads its load notices an old node of another ch
   })
 })
 
+test('a simulated client does not repeat a request in the form that an old node of another chain accepts', async () => {
+  await passes({
+    isForeignOld: true,
+    writer: {
+      addresses: ['node0', 'node1'],
+      isSpread: true,
+      steps: [2_000, 4_000, 4_100, 4_200, 4_600, 4_700, 4_800].map((atMs) => send(atMs)),
+    },
+    faults: [
+      { kind: 'rate-limited', address: 'node1', atMs: 1_000, forMs: 3_500 },
+      { kind: 'other-chain', address: 'node1', atMs: 3_000, forMs: 4_000 },
+    ],
+  })
+})
+
 test('a simulated client does not take an address for a load balancer because another chain has responded there', async () => {
   for (let seed = 1; seed <= 4; seed++)
     await passes({
