@@ -57,8 +57,10 @@ export const events = {
     })
     await consortium.take(steps.splice(indexOf(steps, 'access deny'), 1))
     await consortium.load.trespass(thief)
-    // Only its own disk has this message, in a batch that the denied key has signed.
-    assert(await consortium.load.send(consortium.server(cast.dan)))
+    // Only its own disk has this message, in a batch that the denied key has signed. A pruning node refuses it once it
+    // is cut off, because state sync would drop it.
+    const { history = 'all' } = await consortium.server(cast.dan).status()
+    assert((await consortium.load.send(consortium.server(cast.dan))) || history !== 'all')
     consortium.outside.nodes.push(thief)
     await events['a token leaks'](consortium, { ...cast, anna: cast.dan })
     await consortium.take(steps)
