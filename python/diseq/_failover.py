@@ -120,6 +120,7 @@ class Failover:
                 result = await action(node)
             except Error as error:
                 if _is_invalid(error):
+                    self._report(errors)
                     raise RoundError([error]) from None
                 errors.append(error)
                 # It may yet go down for a moment, as when it ends a state sync, and the call must outlast that.
@@ -139,7 +140,9 @@ class Failover:
                 del self._asked[task]
         if any(error._is_provisional for error in errors):
             return await self.round(action, patience, last)
-        raise RoundError(errors)
+        failure = RoundError(errors)
+        self._report([error for error in errors if error is not failure.most_telling])
+        raise failure
 
     def url_awaited_by(self, task: asyncio.Task[Any] | None) -> str:
         """Of the node that a task is asking, or else of the one that it would ask next."""

@@ -110,6 +110,18 @@ class Http(unittest.TestCase):
             Client(['http://node.invalid', page, node]).get('/v1/status')
         self.assertRegex('\n'.join(logs.output), r'^.*node.invalid .*unknown name.*\n.*not respond like a DISEQ node$')
 
+    def test_a_call_that_raises_one_nodes_error_warns_of_the_others(self) -> None:
+        for status, problem in (401, 'unauthorized'), (400, 'invalid-parameter'):
+            first = self.serve(lambda _: (200, {}, b'<html>'))
+            second = self.serve(
+                lambda _, status=status, code=problem: (status, {}, {'type': f'urn:diseq:problem:{code}'})
+            )
+            with self.subTest(status):
+                with self.assertLogs('diseq', 'WARNING') as logs, self.assertRaises(diseq.Error) as caught:
+                    Client([first, second], busy_timeout=0).get('/v1/status')
+                [warning] = logs.output
+                self.assertIn(second if caught.exception.node == first else first, warning)
+
     def test_a_refusal_is_read_although_the_upload_was_cut_off(self) -> None:
         url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {}))
         with self.assertRaisesRegex(diseq.RefusedError, 'HTTP 413'):

@@ -104,10 +104,15 @@ export async function firstAnswer<T>(
     while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)
       await Promise.race([...running.values()].map(({ signal }) => sleep(Infinity, signal)))
     await Promise.all([...running].map(([node, { signal }]) => untilFrozen(context, node, signal)))
+  } catch (thrown) {
+    end = { thrown }
   } finally {
     race.abort()
   }
-  if (end !== undefined && 'thrown' in end) throw end.thrown
+  if (end !== undefined && 'thrown' in end) {
+    attempts.report(end.thrown)
+    throw end.thrown
+  }
   const result = { ...outcome(), ...end }
   const isCancelled = end === undefined && context.signal?.aborted === true
   attempts.report(end !== undefined || result.hasNothing || isCancelled ? undefined : worstOf(result.errors))

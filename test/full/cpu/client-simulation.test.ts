@@ -237,6 +237,14 @@ test("a simulated stream that ends with one node's error reports the other's", a
   })
 })
 
+test("a simulated consumer that ends with one node's error reports the other's", async () => {
+  await passes({
+    reader: { kind: 'consume', addresses: ['node1', 'foreign'], restartsMs: [4_000] },
+    writer: { steps: [send(2_000)] },
+    faults: [{ kind: 'other-chain', address: 'node1', atMs: 3_000, forMs: 5_000 }],
+  })
+})
+
 test('a simulated stream reports the failures that it meets when it compares heights', async () => {
   await passes({
     reader: { kind: 'stream', addresses: ['node1', 'foreign'] },
