@@ -133,6 +133,9 @@ class Failover:
                 if _is_short_pause(error, min(patience.until, patience.leave_busy_node_at)):
                     break
                 self._demote(node)
+            except asyncio.CancelledError:
+                self._report(errors)
+                raise
             else:
                 self._report(errors)
                 return result
@@ -266,9 +269,11 @@ class Failover:
         self.nodes = sorted(self.nodes, key=lambda each: each is node)
 
     def report_abandoned(self, node: Node, ids: Sequence[str], why: str) -> None:
-        for at in range(0, len(ids), _IDS_PER_WARNING):
-            listed = ' '.join(ids[at : at + _IDS_PER_WARNING])
-            log(logging.WARNING, f'acknowledged messages were not resent to {node.url} ({why}): {listed}')
+        _warn_of_ids(f'acknowledged messages were not resent to {node.url} ({why})', ids)
+
+    def report_unordered(self, node: Node, ids: Sequence[str]) -> None:
+        cause = f"{node.url} does not know acknowledged messages from before the client's last 32 MiB"
+        _warn_of_ids(f'{cause}, so later ones may overtake these and their predecessors', ids)
 
     def _report(self, errors: Sequence[Error]) -> None:
         """Warns once of each error that cannot heal, and that the call does not raise."""
@@ -293,6 +298,12 @@ class Failover:
                 yield error.retry_after
             elif error._is_recovering or (may_restart and _is_down(error)):
                 yield POLL_SECONDS
+
+
+def _warn_of_ids(sentence: str, ids: Sequence[str]) -> None:
+    for at in range(0, len(ids), _IDS_PER_WARNING):
+        listed = ' '.join(ids[at : at + _IDS_PER_WARNING])
+        log(logging.WARNING, f'{sentence}: {listed}')
 
 
 def _is_invalid(error: Error) -> bool:

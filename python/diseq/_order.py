@@ -67,6 +67,8 @@ class _Log:
         self.records: OrderedDict[str, _Record] = OrderedDict()
         self.evicted: OrderedDict[str | None, str] = OrderedDict()
         """The last evicted message of each namespace. Once it is final, so are those before it."""
+        self.unchecked: set[str] = set()
+        """Those of `evicted` that were neither seen to be settled nor reported."""
         self._size = 0
         # No record's `since` is higher, so most statuses need no pass over the log.
         self._highest_since = 0
@@ -84,10 +86,11 @@ class _Log:
         while self._size > _MAX_LOG_BYTES:
             message_id, oldest = next(iter(self.records.items()))
             self.discard(message_id)
+            self.unchecked.discard(self.evicted.pop(oldest.message.namespace, ''))
             self.evicted[oldest.message.namespace] = message_id
-            self.evicted.move_to_end(oldest.message.namespace)
+            self.unchecked.add(message_id)
             if len(self.evicted) > _MAX_EVICTED_NAMESPACES:
-                self.evicted.popitem(last=False)
+                self.unchecked.discard(self.evicted.popitem(last=False)[1])
 
     def lower_since(self, messages: Sequence[Message], height: int) -> None:
         """Records a further copy of the messages. After a rollback, it may become final in an earlier block."""
@@ -101,6 +104,7 @@ class _Log:
             self.lower_since([each.message for each in self.records.values()], height)
 
     def discard(self, message_id: str) -> None:
+        self.unchecked.discard(message_id)
         record = self.records.pop(message_id, None)
         if record and (group := record.group):
             group.record_count -= 1
@@ -197,6 +201,8 @@ class Order:
         """Gives the node every message of the log that can still become final. Returns its status."""
         status, records = await to.identify(), self._log.records
         await self._await_pending(to, list(self._log.evicted.values()))
+        self._failover.report_unordered(to.node, sorted(self._log.unchecked))
+        self._log.unchecked.clear()
         groups = dict.fromkeys(each.group for each in records.values() if each.group)
         ids = dict.fromkeys([*records, *(each.id for group in groups for each in group.messages)])
         states = await self._look_up(to, list(ids))

@@ -122,6 +122,13 @@ class Http(unittest.TestCase):
                 [warning] = logs.output
                 self.assertIn(second if caught.exception.node == first else first, warning)
 
+    def test_a_call_that_times_out_warns_of_an_earlier_denial(self) -> None:
+        denying = self.serve(lambda _: (401, {}, {'type': 'urn:diseq:problem:unauthorized'}))
+        with socket.create_server(('127.0.0.1', 0)) as frozen, self.assertLogs('diseq', 'WARNING') as logs:
+            client = Client([denying, f'http://127.0.0.1:{frozen.getsockname()[1]}'])
+            self.assertRaises(diseq.DeadlineError, client.get, '/v1/status', timeout=2)
+        self.assertIn(denying, logs.output[0])
+
     def test_a_refusal_is_read_although_the_upload_was_cut_off(self) -> None:
         url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {}))
         with self.assertRaisesRegex(diseq.RefusedError, 'HTTP 413'):

@@ -43,7 +43,7 @@ export class ClientError extends Error {
   /** Which message of the call the node refused, counted from 0, if it named one. */
   readonly index: number | undefined
   /** Messages that a node accepted before the wait for finality failed, or, in `onFailure`, that the client no longer
-   *  resends. They may be final, or still become so. */
+   *  resends, or not in order. They may be final, or still become so. */
   readonly ids: readonly MessageId[] | undefined
   /** For a call that sends or awaits messages: whether they may still become final. If false, no node has stored them
    *  for this call, and none will. */

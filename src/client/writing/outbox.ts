@@ -179,6 +179,10 @@ export class Outbox {
     const isLogged = !this.isSpread && this.#log.get(entry.at) !== undefined
     const destination = this.#destinations.at(node, nodeId, isLogged ? entry : undefined)
     if (!isLogged) await destination.resend(context, [entry], [])
+    if (!isLogged && !this.isSpread) {
+      const open = entry.ids.filter((id) => this.#log.isOpen(id))
+      endpoints.reports.noteUnordered(node, open)
+    }
     await destination.catchUp(context, this.#log.end)
     const suspects = entry.holders.flatMap((other) => (other.node === node ? [] : other.node))
     entry.holders.push({ node, nodeId })

@@ -11,9 +11,9 @@ import { readStatus } from './status.ts'
 import { maySplitAt, mergedBytesMax, type Submission } from './submission.ts'
 
 interface ResendPlan {
-  readonly log: Pick<SentLog, 'isOpen' | 'close'>
+  readonly log: Pick<SentLog, 'isOpen' | 'close' | 'takeUnchecked'>
   readonly sent: readonly Entry[]
-  /** Older messages that cannot be resent. Any that are pending at the node are awaited first. */
+  /** Older messages that cannot be resent. Any that are pending at the node are awaited first, and unknown ones are reported. */
   readonly before: readonly MessageId[]
   readonly post: (submission: Submission) => Promise<void>
 }
@@ -45,7 +45,9 @@ export class FirstRefusal extends TooOldToResend {}
  *  @throws ClientError */
 export async function resend(context: OneNode, resending: ResendPlan): Promise<void> {
   const { log, sent, before } = resending
-  await untilNonePending(context, before)
+  const unknown = new Set(await untilNonePending(context, before))
+  const overtaken = log.takeUnchecked(before).filter((id) => unknown.has(id))
+  context.endpoints.reports.noteUnordered(context.node, overtaken)
   const all = [...new Set(sent.flatMap(({ ids, isGroup }) => dueOf(ids, isGroup, (id) => log.isOpen(id))))]
   const open = await lookUp(context, all)
   for (const id of all) if (!open.has(id)) log.close(id)
@@ -178,8 +180,8 @@ async function giveUp(
   endpoints.reports.noteAbandoned(node, unsettled, why)
 }
 
-/** @throws ClientError `busy` after `busyTimeoutMs`. */
-async function untilNonePending(context: OneNode, ids: readonly MessageId[]): Promise<void> {
+/** Resolves to the messages that the node does not know. @throws ClientError `busy` after `busyTimeoutMs`. */
+async function untilNonePending(context: OneNode, ids: readonly MessageId[]): Promise<readonly MessageId[]> {
   const { node, busyTimeoutMs: timeoutMs } = context
   let open = ids
   const ask = async (own: OneNode): Promise<true | undefined> => {
@@ -189,7 +191,7 @@ async function untilNonePending(context: OneNode, ids: readonly MessageId[]): Pr
   }
   const wait = (own: CallContext) => poll(own, () => ask({ ...own, node }), { hasAnswered: false })
   // The first request is not retried, so that a failing node causes an immediate failover.
-  if ((await ask(context)) || (await within(context, { timeoutMs, isWait: true }, wait))) return
+  if ((await ask(context)) || (await within(context, { timeoutMs, isWait: true }, wait))) return open
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,
   })

@@ -32,6 +32,8 @@ type CloseReason = 'settled' | 'refused' | 'too-old'
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
+  /** Those of `#evicted` that were neither seen to be settled nor reported. */
+  readonly #unchecked = new Set<MessageId>()
   /** A call that waits for an evicted entry may still resend it. */
   readonly #evictedCopies: Copies[] = []
   readonly #closed = new Map<MessageId, CloseReason>()
@@ -54,6 +56,11 @@ export class SentLog {
   /** The last evicted message of each namespace. Once it is final, so are those before it. */
   get evicted(): readonly MessageId[] {
     return [...this.#evicted.values()]
+  }
+
+  /** Returns those of these evicted messages that were neither seen to be settled nor returned before. */
+  takeUnchecked(ids: readonly MessageId[]): MessageId[] {
+    return ids.filter((id) => this.#unchecked.delete(id))
   }
 
   get(at: number): Entry | undefined {
@@ -107,6 +114,7 @@ export class SentLog {
 
   /** Call when a message is settled, or has been reported to the application. */
   close(id: MessageId, reason: CloseReason = 'settled'): void {
+    this.#unchecked.delete(id)
     if (this.#closed.set(id, reason).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
@@ -127,13 +135,21 @@ export class SentLog {
     if (this.#evictedCopies.push(entry.copies) > evictedMax) this.#evictedCopies.shift()?.noteStatus(1)
     for (const [namespace, at] of new Map(entry.namespaces.map((each, index) => [each, index]))) {
       const id = entry.ids[at]
-      this.#evicted.delete(namespace)
-      if (id !== undefined) this.#evicted.set(namespace, id)
+      this.#forget(namespace)
+      if (id === undefined) continue
+      this.#evicted.set(namespace, id)
+      if (this.isOpen(id)) this.#unchecked.add(id)
     }
     for (const namespace of this.#evicted.keys()) {
       if (this.#evicted.size <= evictedMax) break
-      this.#evicted.delete(namespace)
+      this.#forget(namespace)
     }
+  }
+
+  #forget(namespace: string | undefined): void {
+    const id = this.#evicted.get(namespace)
+    if (id !== undefined) this.#unchecked.delete(id)
+    this.#evicted.delete(namespace)
   }
 }
 

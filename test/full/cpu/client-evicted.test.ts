@@ -61,3 +61,65 @@ test('a message that was evicted too long ago for statuses to reach it counts as
     [1, 400],
   )
 })
+
+/** A client of two nodes. Once `a` is down, `b` gives `stateAtB` for every message that it has not been sent. */
+function failingOver(stateAtB: string) {
+  const world = { isDown: false, atB: new Set<string>(), reported: [] as string[] }
+  const fetch = async (address: string, { body }: RequestInit) => {
+    const { host, pathname } = new URL(address)
+    if (host === 'a' && world.isDown) throw new TypeError('fetch failed')
+    const json = (body: object, status = 200) =>
+      Response.json(body, { status, headers: { 'diseq-node': host, 'diseq-instance': '1' } })
+    if (pathname === '/v1/status') return json({ finalHeight: 1, eraBlocks: 8_192 })
+    const given = JSON.parse(String(body))
+    if (pathname === '/v1/messages/states') {
+      const stateOf = (id) => (host === 'a' ? 'pending' : world.atB.has(id) ? 'final' : stateAtB)
+      return json({ messages: given.ids.map((id) => ({ id, state: stateOf(id) })) })
+    }
+    const ids = given.map((each) => idOf({ ...each, data: Buffer.from(each.data, 'base64') }))
+    if (host === 'b') for (const id of ids) world.atB.add(id)
+    return json({ ids }, 202)
+  }
+  const onFailure = ({ ids = [] }) => world.reported.push(...ids)
+  return { world, client: new Client({ nodes: ['http://a', 'http://b'], fetch, onFailure }) }
+}
+
+test('a failover reports the last evicted message of each namespace, unless the next node knows it', async () => {
+  for (const stateAtB of ['unknown', 'final']) {
+    const { world, client } = failingOver(stateAtB)
+    const earlier = { ...payment, data: Buffer.from('earlier') }
+    for (const message of [earlier, payment, filler(1), filler(2)]) await client.send(message)
+    world.isDown = true
+    await client.send({ ...payment, data: Buffer.from('later') })
+    assert.deepEqual(world.reported, stateAtB === 'final' ? [] : [idOf(payment), idOf(filler(1))])
+  }
+})
+
+test('a wait that resends an evicted message to another node reports it', async () => {
+  const { world, client } = failingOver('unknown')
+  const sent = client.send(payment, { isFinalAwaited: true })
+  for (const byte of [1, 2]) await client.send(filler(byte))
+  world.isDown = true
+  await sent
+  assert.ok(world.reported.includes(idOf(payment)))
+})
+
+test('an evicted message is reported at most once, and not if it was seen to be settled', () => {
+  const log = new SentLog()
+  const json = ' '.repeat(2 ** 25)
+  const add = (id) =>
+    log.add({
+      json,
+      isGroup: false,
+      ids: [id],
+      namespaces: [id],
+      refusers: new Set(),
+      holders: [],
+      copies: new Copies().add(answeredCopy(1)),
+    })
+  add('settled before')
+  log.close('settled before')
+  for (const id of ['settled after', 'open', 'logged']) add(id)
+  log.close('settled after')
+  assert.deepEqual([log.takeUnchecked(log.evicted), log.takeUnchecked(log.evicted)], [['open'], []])
+})
