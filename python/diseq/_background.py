@@ -103,7 +103,7 @@ class Background:
         try:
             self.loop.call_soon_threadsafe(start, partial(ended.put, None))
             while not self._has_ended(ended):
-                self._emit_records()
+                self.emit_records()
                 _check.get()()
                 if os.getpid() != self._process:
                     raise AbortedError('the process was forked during the call', code='aborted')
@@ -111,7 +111,7 @@ class Background:
             self.loop.call_soon_threadsafe(cancel)
             self._has_ended(ended)
             raise
-        self._emit_records()
+        self.emit_records()
 
     def _start_thread(self) -> bool:
         try:
@@ -145,7 +145,7 @@ class Background:
             return True
         return False
 
-    def _emit_records(self) -> None:
+    def emit_records(self) -> None:
         # A handler that sends its records with the client would otherwise never finish while a node fails.
         if self.records and _this_thread() not in _logging_threads:
             try:

@@ -101,6 +101,9 @@ class Client:
                 for stream.entries[-1] in messages:
                     if stream.put():
                         thread.run(outbox.room(stream))
+                    # A slow source may not block this call for hours, and warnings cannot wait that long.
+                    elif thread.records:
+                        thread.emit_records()
                 return thread.run(outbox.send(stream))
             except BaseException as error:
                 del messages  # As in AsyncClient.

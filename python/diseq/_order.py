@@ -66,7 +66,7 @@ class _Log:
     def __init__(self) -> None:
         self.records: OrderedDict[str, _Record] = OrderedDict()
         self.evicted: OrderedDict[str | None, str] = OrderedDict()
-        """The last evicted message of each namespace. Once it is final, so are those before it."""
+        """The last evicted message of each namespace. Unless it is a repeat, those before it are final first."""
         self.unchecked: set[str] = set()
         """Those of `evicted` that were neither seen to be settled nor reported."""
         self._size = 0

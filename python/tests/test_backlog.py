@@ -1,9 +1,11 @@
 """A failover after the client has evicted messages from its log (docs/protocol.md, rule O5)."""
 
+import time
 import unittest
+from collections.abc import Iterator
 from unittest import mock
 
-from fake_node import FakeNode
+from fake_node import PATIENCE_SECONDS, FakeNode
 
 from diseq import Client, Message
 
@@ -30,6 +32,20 @@ class Backlog(unittest.TestCase):
             self.fail_over()
         [warning] = logs.output
         self.assertRegex(warning, f'{self.second.url} does not know .*: {EVICTED.id}$')
+
+    def test_a_slow_source_does_not_hold_the_report_back(self) -> None:
+        def source() -> Iterator[Message]:
+            deadline = time.monotonic() + PATIENCE_SECONDS
+            while not logs.output:
+                self.assertLess(time.monotonic(), deadline)
+                yield Message(b'a')
+                time.sleep(0.01)
+
+        self.client.send_many([EARLIER, EVICTED, LOGGED])
+        self.first.quota_bytes = 0
+        with self.assertLogs('diseq', 'WARNING') as logs:
+            self.client.send_many(source())
+        self.assertIn(EVICTED.id, logs.output[0])
 
     def test_it_is_not_if_that_node_knows_it(self) -> None:
         self.second.final.add(EVICTED.id)

@@ -53,7 +53,7 @@ export class SentLog {
     return this.#end
   }
 
-  /** The last evicted message of each namespace. Once it is final, so are those before it. */
+  /** The last evicted message of each namespace. Unless it is a repeat, those before it are final first. */
   get evicted(): readonly MessageId[] {
     return [...this.#evicted.values()]
   }
