@@ -31,6 +31,8 @@ type CloseReason = 'settled' | 'refused' | 'too-old'
 
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
+  /** The newest entry with each message. */
+  readonly #entryOf = new Map<MessageId, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
   /** Those of `#evicted` that were neither seen to be settled nor reported. */
   readonly #unchecked = new Set<MessageId>()
@@ -74,12 +76,21 @@ export class SentLog {
 
   /** The newest entry with this message. */
   find(id: string): Entry | undefined {
-    return [...this.#entries.values()].findLast(({ ids }) => ids.includes(id as MessageId))
+    return this.#entryOf.get(id as MessageId)
   }
 
+  /** The oldest of the entries that `find` returns for these messages; undefined if the log lacks one of them. */
+  findOldest(ids: readonly MessageId[]): Entry | undefined {
+    const entries = ids.flatMap((id) => this.find(id) ?? [])
+    return entries.length < ids.length ? undefined : entries.sort((a, b) => a.at - b.at)[0]
+  }
+
+  /** Returns the whole entry, although the log stores it without its repeats. */
   add(fields: Omit<Entry, 'at'>): Entry {
-    const entry = { ...fields, at: this.#end++ }
+    const whole = { ...fields, at: this.#end++ }
+    const entry = this.#withoutRepeats(whole)
     this.#entries.set(entry.at, entry)
+    for (const id of entry.ids) this.#entryOf.set(id, entry)
     this.#sizeBytes += sizeOf(entry)
     this.#highestSince = Math.max(this.#highestSince, entry.copies.oldest.height)
     if (this.#closed.size > 0) this.#reopen(entry)
@@ -87,7 +98,7 @@ export class SentLog {
       const oldest = this.#entries.get(this.#start++)
       if (oldest !== undefined) this.#evict(oldest)
     }
-    return entry
+    return whole
   }
 
   /** Lowers the `since` of every entry to the next height that a node's status has stated. */
@@ -99,8 +110,12 @@ export class SentLog {
   }
 
   /** Call once none of the entry's messages is pending. */
-  delete(entry: Entry): void {
-    if (this.#entries.delete(entry.at)) this.#sizeBytes -= sizeOf(entry)
+  delete({ at }: Entry): void {
+    const entry = this.#entries.get(at)
+    if (entry === undefined) return
+    this.#entries.delete(at)
+    this.#sizeBytes -= sizeOf(entry)
+    for (const id of entry.ids) if (this.#entryOf.get(id) === entry) this.#entryOf.delete(id)
   }
 
   /** Whether a message may still need a resend. */
@@ -118,6 +133,26 @@ export class SentLog {
     if (this.#closed.set(id, reason).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
+  }
+
+  /** A repeat of an open message keeps its first position, and must not push that out of the log. So it is left out, and
+   *  the earlier entry accounts for its copy. A group counts as a repeat only if that entry is the same group. */
+  #withoutRepeats(entry: Entry): Entry {
+    const { ids, json, isGroup } = entry
+    const earlier = ids.map((id) => (this.isOpen(id) ? this.find(id) : undefined))
+    const [first] = earlier
+    const hasRepeats = isGroup
+      ? first?.isGroup && first.json === json && earlier.every((each) => each === first)
+      : earlier.some((each) => each !== undefined)
+    if (!hasRepeats) return entry
+    for (const each of new Set(earlier)) each?.copies.add(entry.copies.oldest)
+    const isNew = (_: unknown, at: number) => earlier[at] === undefined
+    return {
+      ...entry,
+      json: JSON.stringify((JSON.parse(json) as unknown[]).filter(isNew)),
+      ids: ids.filter(isNew),
+      namespaces: entry.namespaces.filter(isNew),
+    }
   }
 
   /** The application has sent closed messages again, as it may after a rollback. Their older entries are then resent again

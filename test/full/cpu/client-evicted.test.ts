@@ -95,6 +95,22 @@ test('a failover reports the last evicted message of each namespace, unless the 
   }
 })
 
+test('repeats do not evict the first copies, so a failover keeps their order', async () => {
+  const messages = [1, 2, 3].map((byte) => ({ ...payment, data: Buffer.alloc(2 ** 20, byte) }))
+  const [first, ...rest] = messages
+  const later = { ...payment, data: Buffer.from('later') }
+  for (const isGroup of [false, true]) {
+    const { world, client } = failingOver('unknown')
+    await client.send(first)
+    for (let pass = 0; pass < 14; pass++) await client.send(rest, { isGroup })
+    await client.send([first, payment])
+    world.isDown = true
+    await client.send(later)
+    assert.deepEqual([...world.atB], [...messages, payment, later].map(idOf))
+    assert.deepEqual(world.reported, [])
+  }
+})
+
 test('a wait that resends an evicted message to another node reports it', async () => {
   const { world, client } = failingOver('unknown')
   const sent = client.send(payment, { isFinalAwaited: true })
@@ -122,4 +138,29 @@ test('an evicted message is reported at most once, and not if it was seen to be 
   for (const id of ['settled after', 'open', 'logged']) add(id)
   log.close('settled after')
   assert.deepEqual([log.takeUnchecked(log.evicted), log.takeUnchecked(log.evicted)], [['open'], []])
+})
+
+test('the first entry of a repeated message accounts for the copy of the repeat', () => {
+  const log = new SentLog()
+  const add = (ids, height) =>
+    log.add({
+      json: JSON.stringify(ids),
+      isGroup: false,
+      ids,
+      namespaces: ids,
+      refusers: new Set(),
+      holders: [],
+      copies: new Copies().add(answeredCopy(height)),
+    })
+  const [first, repeat] = [add(['a'], 400), add(['a', 'b'], 3)]
+  assert.deepEqual(
+    log.from(0).map(({ json, copies }) => [json, copies.oldest.height]),
+    [
+      ['["a"]', 3],
+      ['["b"]', 3],
+    ],
+  )
+  assert.equal(log.findOldest(repeat.ids), first)
+  log.delete(first)
+  assert.equal(log.findOldest(repeat.ids), undefined)
 })
