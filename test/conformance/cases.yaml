@@ -94,6 +94,15 @@ Ordering and failover:
       - send: m4
       - expect: { b: { requests: ['[m1 m2]', m3, m4] } }
 
+  - title: messages that are repeated as a group are resent in their first position
+    steps:
+      - send: m1
+      - send: m3
+      - { sendGroup: [m1], gives: duplicate }
+      - set: { a: { fault: denies } }
+      - send: m4
+      - expect: { b: { queue: [m1, m3, m4] } }
+
   - title: a group is not resent if the client has seen all of it as final
     steps:
       - sendGroup: [m1, m2]

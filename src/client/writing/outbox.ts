@@ -176,10 +176,10 @@ export class Outbox {
    *  messages. */
   async #moveTo(context: OneNode, entry: Entry, nodeId: string | undefined): Promise<void> {
     const { node, endpoints } = context
-    const logged = this.isSpread ? undefined : this.#log.findOldest(entry.ids)
-    const destination = this.#destinations.at(node, nodeId, logged)
-    if (logged === undefined) await destination.resend(context, [entry], [])
-    if (logged === undefined && !this.isSpread) {
+    const isLogged = !this.isSpread && this.#log.get(entry.at) !== undefined
+    const destination = this.#destinations.at(node, nodeId, isLogged ? this.#log.oldestFor(entry) : undefined)
+    if (!isLogged) await destination.resend(context, [entry], [])
+    if (!isLogged && !this.isSpread) {
       const open = entry.ids.filter((id) => this.#log.isOpen(id))
       endpoints.reports.noteUnordered(node, open)
     }

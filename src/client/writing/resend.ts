@@ -54,24 +54,18 @@ export async function resend(context: OneNode, resending: ResendPlan): Promise<v
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return
   const { finalHeight = 0 } = await readStatus(context)
-  const parts: Part[] = []
+  const due = new Map<MessageId, Resent>()
   const expired: Resent[] = []
-  const groups = lastGroupsOf(unsettled)
-  for (const entry of unsettled) {
-    const { json, ids, isGroup } = entry
-    const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).flatMap((message, at) => {
-      const id = ids[at] as MessageId
-      // If the application has sent a message twice, its last group counts, or else the first time.
-      if ((groups.get(id) ?? entry) !== entry || !open.delete(id)) return []
+  for (const entry of unsettled)
+    for (const [at, message] of (JSON.parse(entry.json) as { expiresAt?: number | null }[]).entries()) {
+      const id = entry.ids[at] as MessageId
+      // A message that the application has sent twice keeps its first position.
+      if (!open.delete(id)) continue
       const resent = { id, json: JSON.stringify(message), entry }
-      if ((message.expiresAt ?? Infinity) > finalHeight) return resent
-      expired.push(resent)
-      return []
-    })
-    // Only this node's answer splits a group: somebody has had part of it sequenced alone.
-    if (isGroup && messages.length === ids.length) parts.push({ messages, isGroup, sizeBytes: 0 })
-    else for (const message of messages) append(parts, message)
-  }
+      if ((message.expiresAt ?? Infinity) > finalHeight) due.set(id, resent)
+      else expired.push(resent)
+    }
+  const parts = partsOf(due, unsettled)
   await giveUp(
     context,
     resending,
@@ -89,14 +83,25 @@ function dueOf<T>(messages: readonly T[], isGroup: boolean, isOpen: (message: T)
   return isGroup && open.length > 0 ? messages : open
 }
 
-/** After a rollback, the application may send lost messages again in a new group, which their older entries must not split.
- *  A group that is only repeated keeps its first position. */
-function lastGroupsOf(entries: readonly Entry[]): Map<MessageId, Entry> {
-  const groups = new Map<MessageId, Entry>()
-  for (const entry of entries)
-    if (entry.isGroup && groups.get(entry.ids[0] as MessageId)?.json !== entry.json)
-      for (const id of entry.ids) groups.set(id, entry)
-  return groups
+/** Packs messages into requests, in their order. A group takes the position of its latest message. */
+function partsOf(due: ReadonlyMap<MessageId, Resent>, entries: readonly Entry[]): Part[] {
+  // After a rollback, the application may send lost messages again in a new group, which older entries must not split.
+  const groupOf = new Map<MessageId, Entry>()
+  for (const entry of entries) if (entry.isGroup) for (const id of entry.ids) groupOf.set(id, entry)
+  // Only this node's answer splits a group: somebody has had part of it sequenced alone.
+  const isWhole = (group: Entry) => group.ids.every((id) => due.has(id) && groupOf.get(id) === group)
+  const whole = new Set([...new Set(groupOf.values())].filter(isWhole))
+  const lastOf = new Map([...due.keys()].map((id) => [groupOf.get(id), id]))
+  const parts: Part[] = []
+  for (const [id, message] of due) {
+    const group = groupOf.get(id)
+    if (group === undefined || !whole.has(group)) append(parts, message)
+    else if (lastOf.get(group) === id) {
+      const messages = group.ids.map((each) => ({ ...(due.get(each) as Resent), entry: group }))
+      parts.push({ messages, isGroup: true, sizeBytes: 0 })
+    }
+  }
+  return parts
 }
 
 function append(parts: Part[], message: Resent): void {

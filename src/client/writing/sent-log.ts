@@ -79,10 +79,10 @@ export class SentLog {
     return this.#entryOf.get(id as MessageId)
   }
 
-  /** The oldest of the entries that `find` returns for these messages; undefined if the log lacks one of them. */
-  findOldest(ids: readonly MessageId[]): Entry | undefined {
-    const entries = ids.flatMap((id) => this.find(id) ?? [])
-    return entries.length < ids.length ? undefined : entries.sort((a, b) => a.at - b.at)[0]
+  /** The entry itself, or the oldest one that stores one of its repeats. */
+  oldestFor(entry: Entry): Entry {
+    const earlier = entry.ids.flatMap((id) => this.find(id) ?? [])
+    return earlier.reduce((oldest, each) => (each.at < oldest.at ? each : oldest), entry)
   }
 
   /** Returns the whole entry, although the log stores it without its repeats. */
@@ -140,10 +140,9 @@ export class SentLog {
   #withoutRepeats(entry: Entry): Entry {
     const { ids, json, isGroup } = entry
     const earlier = ids.map((id) => (this.isOpen(id) ? this.find(id) : undefined))
-    const [first] = earlier
-    const hasRepeats = isGroup
-      ? first?.isGroup && first.json === json && earlier.every((each) => each === first)
-      : earlier.some((each) => each !== undefined)
+    const isSameGroup = (each: Entry | undefined, at: number) =>
+      each?.isGroup && each === earlier[0] && each.ids.length === ids.length && each.ids[at] === ids[at]
+    const hasRepeats = isGroup ? earlier.every(isSameGroup) : earlier.some((each) => each !== undefined)
     if (!hasRepeats) return entry
     for (const each of new Set(earlier)) each?.copies.add(entry.copies.oldest)
     const isNew = (_: unknown, at: number) => earlier[at] === undefined

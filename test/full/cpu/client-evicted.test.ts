@@ -1,4 +1,4 @@
-// A call that waits for a message may resend it after the client's log has evicted it (protocol CL8).
+// The limit of the client's resend log: what counts toward it, and what happens to evicted messages (protocol O5 and CL8).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
@@ -63,7 +63,7 @@ test('a message that was evicted too long ago for statuses to reach it counts as
 })
 
 /** A client of two nodes. Once `a` is down, `b` gives `stateAtB` for every message that it has not been sent. */
-function failingOver(stateAtB: string) {
+function failingOver(stateAtB: string, beforeLookup = async (_ids: string[]) => {}) {
   const world = { isDown: false, atB: new Set<string>(), reported: [] as string[] }
   const fetch = async (address: string, { body }: RequestInit) => {
     const { host, pathname } = new URL(address)
@@ -73,6 +73,7 @@ function failingOver(stateAtB: string) {
     if (pathname === '/v1/status') return json({ finalHeight: 1, eraBlocks: 8_192 })
     const given = JSON.parse(String(body))
     if (pathname === '/v1/messages/states') {
+      await beforeLookup(given.ids)
       const stateOf = (id) => (host === 'a' ? 'pending' : world.atB.has(id) ? 'final' : stateAtB)
       return json({ messages: given.ids.map((id) => ({ id, state: stateOf(id) })) })
     }
@@ -109,6 +110,39 @@ test('repeats do not evict the first copies, so a failover keeps their order', a
     assert.deepEqual([...world.atB], [...messages, payment, later].map(idOf))
     assert.deepEqual(world.reported, [])
   }
+})
+
+test('a group keeps its position if its repeat is spelled differently, or was no group at first', async () => {
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((text) => ({ ...payment, data: Buffer.from(text) }))
+  for (const isGroup of [true, false]) {
+    const { world, client } = failingOver('unknown')
+    await client.send([a, b], { isGroup })
+    await client.send(c)
+    await client.send([{ ...a, timestamp: 0 }, b], { isGroup: true })
+    world.isDown = true
+    await client.send(d)
+    assert.deepEqual([...world.atB], [a, b, c, d].map(idOf))
+  }
+})
+
+test('a wait that fails over keeps the order, although one of its messages was a repeat that has settled', async () => {
+  const [a, b, c] = ['a', 'b', 'c'].map((text) => ({ ...payment, data: Buffer.from(text) }))
+  const [accepted, settled] = [Promise.withResolvers(), Promise.withResolvers()]
+  const { world, client } = failingOver('unknown', async (ids) => {
+    await (ids.includes(idOf(c)) ? settled : accepted).promise
+  })
+  const alone = Promise.withResolvers()
+  const first = client.send(a, { isFinalAwaited: true, onAccepted: alone.resolve })
+  await alone.promise
+  await client.send(b)
+  const second = client.send([a, c], { isFinalAwaited: true, onAccepted: accepted.resolve })
+  await accepted.promise
+  world.atB.add(idOf(a))
+  await first
+  world.isDown = true
+  settled.resolve()
+  await second
+  assert.deepEqual([[...world.atB], world.reported], [[a, b, c].map(idOf), []])
 })
 
 test('a wait that resends an evicted message to another node reports it', async () => {
@@ -160,7 +194,7 @@ test('the first entry of a repeated message accounts for the copy of the repeat'
       ['["b"]', 3],
     ],
   )
-  assert.equal(log.findOldest(repeat.ids), first)
+  assert.equal(log.oldestFor(repeat), first)
   log.delete(first)
-  assert.equal(log.findOldest(repeat.ids), undefined)
+  assert.equal(log.oldestFor(repeat).at, repeat.at)
 })
