@@ -177,7 +177,7 @@ export class Outbox {
   async #moveTo(context: OneNode, entry: Entry, nodeId: string | undefined): Promise<void> {
     const { node, endpoints } = context
     const isLogged = !this.isSpread && this.#log.get(entry.at) !== undefined
-    const destination = this.#destinations.at(node, nodeId, isLogged ? this.#log.oldestFor(entry) : undefined)
+    const destination = this.#destinations.at(node, nodeId, isLogged ? entry : undefined)
     if (!isLogged) await destination.resend(context, [entry], [])
     if (!isLogged && !this.isSpread) {
       const open = entry.ids.filter((id) => this.#log.isOpen(id))

@@ -31,8 +31,6 @@ type CloseReason = 'settled' | 'refused' | 'too-old'
 
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
-  /** The newest entry with each message. */
-  readonly #entryOf = new Map<MessageId, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
   /** Those of `#evicted` that were neither seen to be settled nor reported. */
   readonly #unchecked = new Set<MessageId>()
@@ -76,21 +74,12 @@ export class SentLog {
 
   /** The newest entry with this message. */
   find(id: string): Entry | undefined {
-    return this.#entryOf.get(id as MessageId)
+    return [...this.#entries.values()].findLast(({ ids }) => ids.includes(id as MessageId))
   }
 
-  /** The entry itself, or the oldest one that stores one of its repeats. */
-  oldestFor(entry: Entry): Entry {
-    const earlier = entry.ids.flatMap((id) => this.find(id) ?? [])
-    return earlier.reduce((oldest, each) => (each.at < oldest.at ? each : oldest), entry)
-  }
-
-  /** Returns the whole entry, although the log stores it without its repeats. */
   add(fields: Omit<Entry, 'at'>): Entry {
-    const whole = { ...fields, at: this.#end++ }
-    const entry = this.#withoutRepeats(whole)
+    const entry = { ...fields, at: this.#end++ }
     this.#entries.set(entry.at, entry)
-    for (const id of entry.ids) this.#entryOf.set(id, entry)
     this.#sizeBytes += sizeOf(entry)
     this.#highestSince = Math.max(this.#highestSince, entry.copies.oldest.height)
     if (this.#closed.size > 0) this.#reopen(entry)
@@ -98,7 +87,7 @@ export class SentLog {
       const oldest = this.#entries.get(this.#start++)
       if (oldest !== undefined) this.#evict(oldest)
     }
-    return whole
+    return entry
   }
 
   /** Lowers the `since` of every entry to the next height that a node's status has stated. */
@@ -110,12 +99,8 @@ export class SentLog {
   }
 
   /** Call once none of the entry's messages is pending. */
-  delete({ at }: Entry): void {
-    const entry = this.#entries.get(at)
-    if (entry === undefined) return
-    this.#entries.delete(at)
-    this.#sizeBytes -= sizeOf(entry)
-    for (const id of entry.ids) if (this.#entryOf.get(id) === entry) this.#entryOf.delete(id)
+  delete(entry: Entry): void {
+    if (this.#entries.delete(entry.at)) this.#sizeBytes -= sizeOf(entry)
   }
 
   /** Whether a message may still need a resend. */
@@ -133,25 +118,6 @@ export class SentLog {
     if (this.#closed.set(id, reason).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
-  }
-
-  /** A repeat of an open message keeps its first position, and must not push that out of the log. So it is left out, and
-   *  the earlier entry accounts for its copy. A group counts as a repeat only if that entry is the same group. */
-  #withoutRepeats(entry: Entry): Entry {
-    const { ids, json, isGroup } = entry
-    const earlier = ids.map((id) => (this.isOpen(id) ? this.find(id) : undefined))
-    const isSameGroup = (each: Entry | undefined, at: number) =>
-      each?.isGroup && each === earlier[0] && each.ids.length === ids.length && each.ids[at] === ids[at]
-    const hasRepeats = isGroup ? earlier.every(isSameGroup) : earlier.some((each) => each !== undefined)
-    if (!hasRepeats) return entry
-    for (const each of new Set(earlier)) each?.copies.add(entry.copies.oldest)
-    const isNew = (_: unknown, at: number) => earlier[at] === undefined
-    return {
-      ...entry,
-      json: JSON.stringify((JSON.parse(json) as unknown[]).filter(isNew)),
-      ids: ids.filter(isNew),
-      namespaces: entry.namespaces.filter(isNew),
-    }
   }
 
   /** The application has sent closed messages again, as it may after a rollback. Their older entries are then resent again

@@ -71,6 +71,11 @@ function failingOver(stateAtB: string, beforeLookup = async (_ids: string[]) => 
     const json = (body: object, status = 200) =>
       Response.json(body, { status, headers: { 'diseq-node': host, 'diseq-instance': '1' } })
     if (pathname === '/v1/status') return json({ finalHeight: 1, eraBlocks: 8_192 })
+    const [id] = /[\da-f]{64}$/.exec(pathname) ?? []
+    if (id !== undefined)
+      return world.atB.has(id)
+        ? json({ id, state: 'final' })
+        : json({ type: 'urn:diseq:problem:not-found' }, 404)
     const given = JSON.parse(String(body))
     if (pathname === '/v1/messages/states') {
       await beforeLookup(given.ids)
@@ -96,20 +101,19 @@ test('a failover reports the last evicted message of each namespace, unless the 
   }
 })
 
-test('repeats do not evict the first copies, so a failover keeps their order', async () => {
-  const messages = [1, 2, 3].map((byte) => ({ ...payment, data: Buffer.alloc(2 ** 20, byte) }))
-  const [first, ...rest] = messages
-  const later = { ...payment, data: Buffer.from('later') }
-  for (const isGroup of [false, true]) {
-    const { world, client } = failingOver('unknown')
-    await client.send(first)
-    for (let pass = 0; pass < 14; pass++) await client.send(rest, { isGroup })
-    await client.send([first, payment])
-    world.isDown = true
-    await client.send(later)
-    assert.deepEqual([...world.atB], [...messages, payment, later].map(idOf))
-    assert.deepEqual(world.reported, [])
-  }
+test('a wait resends a repeat whose first copy was evicted', async () => {
+  const { world, client } = failingOver('unknown')
+  for (const message of [payment, filler(1), payment, filler(2)]) await client.send(message)
+  world.isDown = true
+  assert.equal((await client.wait(idOf(payment))).state, 'final')
+})
+
+test('repeats count toward the limit, and a failover reports what they have evicted', async () => {
+  const { world, client } = failingOver('unknown')
+  for (const message of [payment, filler(1), filler(1)]) await client.send(message)
+  world.isDown = true
+  await client.send({ ...payment, data: Buffer.from('later') })
+  assert.ok(world.reported.includes(idOf(payment)))
 })
 
 test('a group keeps its position if its repeat is spelled differently, or was no group at first', async () => {
@@ -172,29 +176,4 @@ test('an evicted message is reported at most once, and not if it was seen to be 
   for (const id of ['settled after', 'open', 'logged']) add(id)
   log.close('settled after')
   assert.deepEqual([log.takeUnchecked(log.evicted), log.takeUnchecked(log.evicted)], [['open'], []])
-})
-
-test('the first entry of a repeated message accounts for the copy of the repeat', () => {
-  const log = new SentLog()
-  const add = (ids, height) =>
-    log.add({
-      json: JSON.stringify(ids),
-      isGroup: false,
-      ids,
-      namespaces: ids,
-      refusers: new Set(),
-      holders: [],
-      copies: new Copies().add(answeredCopy(height)),
-    })
-  const [first, repeat] = [add(['a'], 400), add(['a', 'b'], 3)]
-  assert.deepEqual(
-    log.from(0).map(({ json, copies }) => [json, copies.oldest.height]),
-    [
-      ['["a"]', 3],
-      ['["b"]', 3],
-    ],
-  )
-  assert.equal(log.oldestFor(repeat), first)
-  log.delete(first)
-  assert.equal(log.oldestFor(repeat).at, repeat.at)
 })
