@@ -25,6 +25,11 @@ Ordering and failover:
       - send: m1
       - expect: { a: { requests: [m1] }, b: { requests: [] }, c: { requests: [] } }
 
+  - title: a message that a full pool may have stored is not reported as a duplicate
+    steps:
+      - set: { a: { fault: { status: 503, code: pool-full, retryAfter: 3600 } }, b: { heard: [m1] } }
+      - send: [m1, m2]
+
   - title: a message whose reply is lost is final once, and is not reported as a duplicate
     steps:
       - send: m1

@@ -50,7 +50,8 @@ export interface Submission {
 
 export interface Acknowledgement extends Content {
   readonly reply: Reply
-  /** Whether an earlier attempt was left unanswered. The node may then report the messages as duplicates of that one. */
+  /** Whether an earlier attempt may have stored messages: it got no response, or the pool filled up partway. The node may
+   *  then report them as duplicates of that attempt. */
   readonly isRepeated: boolean
 }
 
@@ -153,7 +154,7 @@ async function post(context: OneNode, submission: Submission, target: Target): P
     if (!submission.withReceipt) requireIds(reply, ids)
     endpoints.nextHeights.note(reply.nodeId, reply.minHeight)
     stored = answeredCopy(acknowledgedHeight(context, reply))
-    return { ...content, reply, isRepeated: earlier.unansweredAtMs < Infinity }
+    return { ...content, reply, isRepeated: earlier.height < Infinity }
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
     if (error instanceof Busy && !error.isOfProxy) stored = answeredCopy(copy.height)
