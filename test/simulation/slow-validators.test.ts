@@ -9,15 +9,15 @@ import { passes, type Script, traffic } from './scripted.ts'
 const settings = defaultConfig()
 const everybody = [0, 1, 2, 3]
 
-/** The leader and view of each block that node 3 finalizes. */
+/** The height, leader and view of each block that node 3 finalizes. */
 async function blocksOf(script: Script) {
-  const blocks: { atMs: number; leader: number; view: number }[] = []
+  const blocks: { atMs: number; height: number; leader: number; view: number }[] = []
   await passes(
     { settings, hasImmediateTries: true, ...script },
     {
       onFinal(node, atMs, { final }) {
-        if (node === 3)
-          blocks.push({ atMs, leader: final.block.header.leader, view: final.finalization.view })
+        const { height, leader } = final.block.header
+        if (node === 3) blocks.push({ atMs, height, leader, view: final.finalization.view })
       },
     },
   )
@@ -83,13 +83,14 @@ test('after one block that takes every validator very long, all of them lead as 
     faults: everybody.map(
       (node): Fault => ({ kind: 'slow-disk', node, delayMs: 300, atMs: 3_000, forMs: 1_500 }),
     ),
-    submissions: traffic(110, 100, everybody),
-    healMs: 11_500,
+    submissions: traffic(200, 100, everybody),
+    healMs: 20_500,
   })
   const last = blocks.filter(({ atMs }) => atMs > 6_000)
-  assert.ok(
-    last.every(({ view }) => view === 0),
-    JSON.stringify(last),
-  )
-  assert.equal(new Set(last.map(({ leader }) => leader)).size, 4)
+  // A skipped leader gets its chance only at a height divisible by 4, and the seed decides when it leads one.
+  const firstTurns = everybody.map((node) => last.findIndex(({ leader }) => leader === node))
+  const recoveredAt = Math.max(...firstTurns)
+  assert.ok(!firstTurns.includes(-1) && last.length - recoveredAt >= 20, JSON.stringify(last))
+  const unexpected = last.filter(({ height, view }, at) => view > 0 && (height % 4 === 0 || at > recoveredAt))
+  assert.deepEqual(unexpected, [])
 })

@@ -25,12 +25,20 @@ async function reaches(script: Script, mark: Mark): Promise<void> {
 
 for (const [name, mark] of [
   ['fork', 'a node met two final blocks of one height'],
-  ['era borders', 'a node joined at an era'],
   ['late votes', 'a leader proposed a block of an earlier view again'],
   ['flipped bits', 'a running node asked peers for a damaged block'],
   ['loss in turn', 'an empty block was made for a validator that waited for its height'],
 ] as const)
   test(`keeps every invariant in the seam "${name}"`, () => reaches(seam(name), mark))
+
+test('keeps every invariant in the seam "era borders"', () => {
+  const scenario = seam('era borders')
+  // With some seeds the late node starts before its peers have pruned, and then it needs no state sync.
+  const faults = scenario.faults.map((fault) =>
+    fault.kind === 'crash' ? { ...fault, forMs: scenario.healMs } : fault,
+  )
+  return reaches({ ...scenario, faults }, 'a node joined at an era')
+})
 
 test('keeps every invariant while a shared signer is restarted and restored at random', () =>
   passes(seam('signer faults')))
