@@ -1,7 +1,7 @@
 // What a program gets through the shipped client, beside NATS JetStream through its own:
 // `npm run bench:application -- --help`. docs/performance.md has the figures.
 import { Command } from 'commander'
-import { usageOf } from '../src/bench/processes.ts'
+import { usageOf } from '../src/load/processes.ts'
 import { integerOption } from '../src/cli/command.ts'
 import { startDiseq } from './application/diseq.ts'
 import { startNats } from './application/nats.ts'

@@ -45,7 +45,7 @@ const entries = [
   'index.d.ts',
   'client/index.d.ts',
   'ethereum/index.d.ts',
-  'light/index.d.ts',
+  'client/consumer/index.d.ts',
   'proofs/index.d.ts',
   'sealed/index.d.ts',
   'testing/index.d.ts',

@@ -2,7 +2,7 @@
 // verified consumer and the verifier. Pages that want little code import those separately: `diseq/client`, `diseq/light`
 // and `diseq/verify`.
 export * from './client/index.ts'
-export * from './connect/index.ts'
+export * from './client/connect/index.ts'
 export {
   type ConsumeOptions,
   type Cursor,
@@ -16,6 +16,6 @@ export {
   type SelectionOptions,
   type SkippedItem,
   verifySelection,
-} from './light/index.ts'
+} from './client/consumer/index.ts'
 export * from './proofs/index.ts'
-export * from './replicate/index.ts'
+export * from './client/sqlite/index.ts'

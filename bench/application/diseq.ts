@@ -17,7 +17,9 @@ export async function startDiseq(options: {
   readonly profileTo: string | undefined
 }): Promise<System> {
   const library: typeof import('../../src/index.ts') = await import(built('index.js').href)
-  const { consume }: typeof import('../../src/light/index.ts') = await import(built('light/index.js').href)
+  const { consume }: typeof import('../../src/client/consumer/index.ts') = await import(
+    built('client/consumer/index.js').href
+  )
   const main = fileURLToPath(built('cli/main.js'))
   const network = await BenchNetwork.start({
     ...options,

@@ -5,7 +5,7 @@ import {
   type MeasuredProcess,
   type SubmitResult,
   type Target,
-} from '../../src/bench/index.ts'
+} from '../../src/load/index.ts'
 
 export abstract class HttpTarget implements Target {
   abstract readonly name: string

@@ -1,5 +1,5 @@
 """Decides from proofs alone what has become of a signed message, so that its sender knows whether to send it again, to
-sign it again, or neither (protocol N9). src/light/delivery.ts has the same rules."""
+sign it again, or neither (protocol N9). src/client/consumer/delivery.ts has the same rules."""
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Sequence

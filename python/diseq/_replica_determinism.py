@@ -1,7 +1,7 @@
 """Checks the function calls in a schema against lists of what is deterministic.
 
 Any other function of SQLite is refused, including those of later versions. The application's own functions are trusted,
-as `apply` is. src/replicate/determinism.ts is its counterpart.
+as `apply` is. src/client/sqlite/determinism.ts is its counterpart.
 """
 
 from __future__ import annotations

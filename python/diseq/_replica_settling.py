@@ -1,6 +1,6 @@
 """Decides the next step in settling a stored request (protocol section 12). Pure.
 
-test/vectors/replica-settling.json holds src/replicate/settling.ts to the same table.
+test/vectors/replica-settling.json holds src/client/sqlite/settling.ts to the same table.
 """
 
 from typing import Literal, NamedTuple

@@ -1,4 +1,4 @@
-"""A replica's tables in the user's SQLite database. src/replicate/store.ts reads and writes the same ones.
+"""A replica's tables in the user's SQLite database. src/client/sqlite/store.ts reads and writes the same ones.
 
 Every decision is made from the tables within one transaction, so processes may share the file, and die at any point.
 """

@@ -1,6 +1,6 @@
 """The strict setting: it gives every driver the same pragmas and text, and refuses what would still split replicas.
 
-src/replicate/strict.ts is its counterpart.
+src/client/sqlite/strict.ts is its counterpart.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ import { cell, notice } from './text.ts'
 
 const rooms = [
   ['diseq/client', 'client', 'Submit messages and read the chain.'],
-  ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
+  ['diseq/light', 'client/consumer', 'Follow the chain without trusting any node.'],
   [
     'diseq/sealed',
     'sealed',
@@ -40,7 +40,8 @@ export function clientReference(): string {
     // The other functions of light are those of verify.
     const functions = found.filter(
       ({ kind, name }) =>
-        kind === 'function' && (folder !== 'light' || ['consume', 'verifySelection'].includes(name)),
+        kind === 'function' &&
+        (folder !== 'client/consumer' || ['consume', 'verifySelection'].includes(name)),
     )
     const results = found.filter(({ name }) => resultTypes.test(name))
     const options = found.filter(({ kind, name }) => kind === 'interface' && name.endsWith('Options'))
@@ -58,7 +59,7 @@ export function clientReference(): string {
 }
 
 function connectText(): string {
-  const all = exportsOf(sourceOf('connect/index.ts'))
+  const all = exportsOf(sourceOf('client/connect/index.ts'))
   const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
   return [
     '## connect',
@@ -72,7 +73,7 @@ function connectText(): string {
 }
 
 function replicateText(): string {
-  const all = exportsOf(sourceOf('replicate/index.ts'))
+  const all = exportsOf(sourceOf('client/sqlite/index.ts'))
   const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
   return [
     '## replicate\n\nSee [A replicated application](../guides/replicated-application.md).',

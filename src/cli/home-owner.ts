@@ -49,7 +49,7 @@ export async function restrictRootFor(command: Command, terminal: Terminal): Pro
   // Loaded only under a restriction, so that other commands start no slower.
   if (root !== undefined)
     isMounted = await asIdentity(root, async () =>
-      (await import('../service/index.ts')).mountsFor({ root: '/' }, home),
+      (await import('../systemd/index.ts')).mountsFor({ root: '/' }, home),
     )
   if (root === undefined || base === 'root') return release
   const hooks = canReadProgram() ? undefined : await asIdentity(root, () => loadLateModules(group))

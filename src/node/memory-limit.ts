@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import type { MemoryView } from '../api/index.ts'
 import { type NodeConfig, type Settings, sourceOf } from '../home/config.ts'
-import { cgroupMemoryBytes } from '../host/index.ts'
+import { cgroupMemoryBytes } from './process-limits.ts'
 
 const MiB = 1024 * 1024
 const fullBytes = 1e9

@@ -6,8 +6,8 @@ import type { Log, Transport } from '../replica/ports.ts'
 import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
 import type { ClockWatch } from './clock-watch.ts'
-import type { Presence } from './status/presence.ts'
-import type { ValidatorDelays } from './status/validator-delays.ts'
+import type { Presence } from './health/presence.ts'
+import type { ValidatorDelays } from './health/validator-delays.ts'
 
 /** Creates the handler for network events.
  *  @param options.replica returns undefined until the replica exists: the network is created before the replica and

@@ -21,9 +21,9 @@ import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
 import { keepLastBlockRecent } from './standby-blocks.ts'
-import { DiskStall } from './status/disk-stall.ts'
-import { LostBlocks } from './status/lost-blocks.ts'
-import { createViews } from './status/node-views.ts'
+import { DiskStall } from './health/disk-stall.ts'
+import { LostBlocks } from './health/lost-blocks.ts'
+import { createViews } from './api/node-views.ts'
 
 /** If startup is aborted, the node gets this long to finish starting, so that it can shut down cleanly. */
 const startGraceMs = 2_000

@@ -25,7 +25,7 @@ import type { Parts } from './parts.ts'
 import { type LocalIdentity, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
 import type { SlowStart } from './slow-start.ts'
-import type { DiskStall } from './status/disk-stall.ts'
+import type { DiskStall } from './health/disk-stall.ts'
 
 export interface NodeOptions {
   readonly home: string

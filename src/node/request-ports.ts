@@ -7,8 +7,8 @@ import { readSavedRequests } from './accounts/open-requests.ts'
 import { ChangeRequests } from './change-requests.ts'
 import type { OpenChain } from './open-chain.ts'
 import type { OpenHome } from './open-home.ts'
-import { accessView } from './status/access-view.ts'
-import { namespacePorts } from './status/namespace-view.ts'
+import { accessView } from './api/access-view.ts'
+import { namespacePorts } from './api/namespace-view.ts'
 
 export interface RequestPorts extends Pick<ApiPorts, 'access' | 'admitIncoming'> {
   readonly changeRequests: ChangeRequests

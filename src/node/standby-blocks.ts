@@ -4,7 +4,7 @@ import { type Network, outgoingGraceMs } from '../network/index.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
-import type { Presence } from './status/presence.ts'
+import type { Presence } from './health/presence.ts'
 
 interface Chain {
   readonly network: Pick<Network, 'peerId' | 'peers' | 'confirmsValidators'>

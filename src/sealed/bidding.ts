@@ -12,7 +12,7 @@ import {
 } from '../client/index.ts'
 import { dataOf } from '../client/json/outgoing.ts'
 import { messageIdOf } from '../codec/index.ts'
-import { anchorOf, provenLatest } from '../light/heights.ts'
+import { anchorOf, provenLatest } from '../client/consumer/heights.ts'
 import type { ProvenMessage, Trust } from '../proofs/index.ts'
 import type { Message, MessageId } from '../types/index.ts'
 import type { Announcement } from './announcement.ts'

@@ -18,10 +18,10 @@ import {
 } from '../client/index.ts'
 import { latestOf } from '../client/reading/latest.ts'
 import { isHexOf } from '../codec/index.ts'
-import { startOf as positionAt } from '../light/cursor.ts'
-import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
-import { LightClient } from '../light/index.ts'
-import { stepsAfter } from '../light/pages.ts'
+import { startOf as positionAt } from '../client/consumer/cursor.ts'
+import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../client/consumer/heights.ts'
+import { LightClient } from '../client/consumer/index.ts'
+import { stepsAfter } from '../client/consumer/pages.ts'
 import {
   asSpans,
   genesisBlock,

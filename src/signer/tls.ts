@@ -4,7 +4,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
-import { names } from '../names/index.ts'
+import { names } from '../dns/index.ts'
 
 /** The PKCS #8 prefix that precedes an Ed25519 seed (RFC 8410 §7). */
 const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')

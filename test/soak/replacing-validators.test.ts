@@ -1,7 +1,7 @@
 // Every validator of a real network is replaced, by the commands that operators use.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LightClient } from '../../src/light/index.ts'
+import { LightClient } from '../../src/client/consumer/index.ts'
 import { trustGenesis } from '../../src/proofs/index.ts'
 import { assertOneSequence, heightOf, isSettled, statusOf } from '../support/chains.ts'
 import { waitForReady } from '../support/cluster.ts'

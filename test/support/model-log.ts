@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { decodeEnvelope, encodeEnvelope } from '../../src/codec/index.ts'
-import type { Connection, ConsumerOptions, MessageInput } from '../../src/connect/index.ts'
+import type { Connection, ConsumerOptions, MessageInput } from '../../src/client/connect/index.ts'
 import type { PublicKey } from '../../src/types/index.ts'
 
 const bytesOf = ({ data }: MessageInput) => Buffer.from(data)

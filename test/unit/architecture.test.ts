@@ -29,8 +29,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
   client:
-    /^(core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
-  light: /^(cursor|delivery|heights|options|pages|typos)\.ts$/,
+    /^(core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|consumer\/(cursor|delivery|heights|options|pages|typos))\.ts$/,
   sealed: /^(bidding|scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
@@ -45,7 +44,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|util|codec|quorum|proofs|client|connect|replicate|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
+  /^(types|util|codec|quorum|proofs|client|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
 
 interface Import {
   readonly from: string

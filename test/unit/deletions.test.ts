@@ -55,13 +55,13 @@ test('a running node leaves its writes to the thread pool, because a frozen file
     /\b(write|writeFile|appendFile|replaceFile|makeFolder|mkdir|rm|unlink|rename|f?truncate|fsync|fdatasync)Sync\(/
   const users = sources.filter(
     ({ file, code }) =>
-      !/^(cli|home|check|service|bench|testing|storage\/backup)\//.test(file) && blocking.test(code),
+      !/^(cli|home|check|systemd|load|testing|storage\/backup)\//.test(file) && blocking.test(code),
   )
   // These write only while a process starts or stops, or define the calls for commands.
   assert.deepEqual(users.map(({ file }) => file).sort(), [
+    'client/sqlite/directory-sync.ts',
     'node/accounts/accounts-watch.ts',
     'node/signing/signer-process.ts',
-    'replicate/directory-sync.ts',
     'storage/leveldb/database.ts',
     'storage/whole-file.ts',
   ])

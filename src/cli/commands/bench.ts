@@ -12,7 +12,7 @@ import {
   type StageFigures,
   tableOf,
   type Workload,
-} from '../../bench/index.ts'
+} from '../../load/index.ts'
 import { sleep } from '../../client/core/signals.ts'
 import { plainHex, readTextFile } from '../../home/text.ts'
 import { makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'

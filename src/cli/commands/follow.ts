@@ -5,7 +5,7 @@ import type { CallContext } from '../../client/core/options.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
-import { typoIn } from '../../light/typos.ts'
+import { typoIn } from '../../client/consumer/typos.ts'
 import { selectionOf, sideOf } from '../../proofs/selection.ts'
 import {
   addNode,

@@ -23,7 +23,7 @@ import {
   surveyInstalled,
   systemOf,
   takeStep,
-} from '../../service/index.ts'
+} from '../../systemd/index.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
 import { formatTime, shellWord } from '../format.ts'

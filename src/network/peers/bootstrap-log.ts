@@ -1,6 +1,6 @@
 // Logs which bootstrap addresses fail and why, because a new node cannot join without one. Each reason is logged once
 // per outage, after a grace period for nodes that start at the same time.
-import { NameError } from '../../names/index.ts'
+import { NameError } from '../../dns/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { NetworkLogger } from '../ports.ts'
 import { type PeerAddress, parseAddress } from './address.ts'

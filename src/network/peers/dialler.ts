@@ -2,7 +2,7 @@
 // and saves it after changes. address-book.ts schedules the dials, and peers.ts handles connected peers.
 import { setMaxListeners } from 'node:events'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { names, type Resolution, withResolution } from '../../names/index.ts'
+import { names, type Resolution, withResolution } from '../../dns/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf } from '../errors.ts'

@@ -1,6 +1,6 @@
 // Resolves `/dnsaddr/NAME`, libp2p's convention for several bootstrap peers under one DNS name: each TXT record of
 // `_dnsaddr.NAME` is `dnsaddr=MULTIADDR`. libp2p's own resolver fails on the first malformed record, and dials only one peer.
-import { names } from '../../names/index.ts'
+import { names } from '../../dns/index.ts'
 import { type PeerAddress, parseAddress, parseDnsaddr } from './address.ts'
 
 /** Maximum names resolved for one address, including its own. */

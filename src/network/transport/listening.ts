@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { names } from '../../names/index.ts'
+import { names } from '../../dns/index.ts'
 import { errorCode, errorMessage } from '../../util/errors.ts'
 import { NetworkError } from '../errors.ts'
 

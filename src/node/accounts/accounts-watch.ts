@@ -24,7 +24,7 @@ import type { Network } from '../../network/index.ts'
 import { replaceFile, replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
 import { FileWatch } from '../settings/file-watch.ts'
-import { shortList } from '../status/permissions-view.ts'
+import { shortList } from '../health/permissions-view.ts'
 
 export class AccountsWatch {
   /** Resolves when the latest write of the token has ended. */

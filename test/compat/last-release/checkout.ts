@@ -33,6 +33,7 @@ function useTodaysJavaScript(folder: string): void {
   // The release's tests would otherwise rebuild dist/ from its sources.
   writeFileSync(join(folder, 'scripts/build.mjs'), 'export const isBuilt = () => true, build = () => {}\n')
   rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
+  rewrite(folder, 'test/**/*.{ts,mjs}', /dist\/light\//g, 'dist/client/consumer/')
   rewrite(folder, 'test/**/*.{ts,mjs}', mainEntry, 'dist/index.js')
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
 import { apply, isStrict, namespaces, schema } from '../../../examples/ledger/rules.ts'
-import { replicate } from '../../../src/replicate/index.ts'
+import { replicate } from '../../../src/client/sqlite/index.ts'
 import { ModelLog } from '../../support/model-log.ts'
 
 test('the ledger opens the tables of release 0.6.0, and they pass an audit against new ones', async () => {

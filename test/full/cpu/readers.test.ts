@@ -15,7 +15,7 @@ import {
   signMessage,
   VerifiedClient,
 } from '../../../src/client/index.ts'
-import { consume, genesisBlock, LightClient } from '../../../src/light/index.ts'
+import { consume, genesisBlock, LightClient } from '../../../src/client/consumer/index.ts'
 import { newestHeaderOf } from '../../../src/proofs/attach-sets.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
 import { findAnnouncement, followRounds, openAuction } from '../../../src/sealed/index.ts'

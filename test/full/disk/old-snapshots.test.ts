@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { checkHome } from '../../../src/check/check.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { layoutOf, restoreServer, systemOf } from '../../../src/service/index.ts'
+import { layoutOf, restoreServer, systemOf } from '../../../src/systemd/index.ts'
 import { unpackFiles } from '../../support/packed-files.ts'
 import { tempDir } from '../../support/scope.ts'
 

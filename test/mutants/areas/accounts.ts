@@ -82,13 +82,13 @@ export default [
   },
   {
     name: 'earlier-release-reported-open',
-    patch: { file: 'node/status/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
+    patch: { file: 'node/health/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
     killedBy: 'only validators that say that they have no accounts',
   },
   {
     name: 'refused-node-without-hint',
     patch: {
-      file: 'node/status/permissions-view.ts',
+      file: 'node/health/permissions-view.ts',
       from: "readiness.code === 'no-validators'",
       to: 'false',
     },

@@ -20,7 +20,7 @@ export default [
   {
     name: 'mailed-genesis-refused',
     patch: {
-      file: 'connect/settings.ts',
+      file: 'client/connect/settings.ts',
       from: 'trustGenesis(asSent(content))',
       to: 'trustGenesis(content)',
     },
@@ -28,7 +28,7 @@ export default [
   },
   {
     name: 'recovering-validator-called-absent',
-    patch: { file: 'node/status/signing-view.ts', from: '!recovering.includes(each)', to: 'true' },
+    patch: { file: 'node/health/signing-view.ts', from: '!recovering.includes(each)', to: 'true' },
     killedBy: 'a validator names those whom it waits for',
   },
   {

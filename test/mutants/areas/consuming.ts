@@ -22,23 +22,23 @@ export default [
   },
   {
     name: 'cursor-passes-unread-messages',
-    patch: { file: 'light/consume.ts', from: 'entry === messages.at(-1)', to: 'true' },
+    patch: { file: 'client/consumer/consume.ts', from: 'entry === messages.at(-1)', to: 'true' },
     killedBy: resumes,
   },
   {
     name: 'resumed-consumer-repeats-block',
-    patch: { file: 'light/consume.ts', from: 'index < start.next.index', to: 'false' },
+    patch: { file: 'client/consumer/consume.ts', from: 'index < start.next.index', to: 'false' },
     killedBy: resumes,
   },
   {
     name: 'consumer-yields-untied-page',
-    patch: { file: 'light/pages.ts', from: 'if (id === pin.id)', to: 'if (true)' },
+    patch: { file: 'client/consumer/pages.ts', from: 'if (id === pin.id)', to: 'if (true)' },
     killedBy: 'before a trusted checkpoint, a consumer yields only blocks that lead to it',
   },
   {
     name: 'tip-ahead-of-yielded-block',
     patch: {
-      file: 'light/light-client.ts',
+      file: 'client/consumer/light-client.ts',
       from: 'trustedBlockOf(this.trust, block)',
       to: 'trustedBlockOf(this.trust, blocks.at(-1))',
     },
@@ -71,7 +71,7 @@ export default [
   },
   {
     name: 'latest-height-unproven',
-    patch: { file: 'light/heights.ts', from: 'isLower ? report :', to: 'true ? report :' },
+    patch: { file: 'client/consumer/heights.ts', from: 'isLower ? report :', to: 'true ? report :' },
     killedBy: 'the latest block of a consumer is one that a node proves',
   },
   {
@@ -81,22 +81,30 @@ export default [
   },
   {
     name: 'pruned-block-ends-light-client',
-    patch: { file: 'light/page-fetcher.ts', from: 'if (height <= block.height) return', to: 'return' },
+    patch: {
+      file: 'client/consumer/page-fetcher.ts',
+      from: 'if (height <= block.height) return',
+      to: 'return',
+    },
     killedBy: 'does not take a pruned block that the other nodes lack',
   },
   {
     name: 'cursor-without-pin',
-    patch: { file: 'light/consume.ts', from: 'pin = provenBy', to: 'pin = undefined' },
+    patch: { file: 'client/consumer/consume.ts', from: 'pin = provenBy', to: 'pin = undefined' },
     killedBy: 'refuses a history without the messages already yielded',
   },
   {
     name: 'jump-pinned-by-its-own-header',
-    patch: { file: 'light/pages.ts', from: 'next !== undefined && isJump[at] ? next : own', to: 'own' },
+    patch: {
+      file: 'client/consumer/pages.ts',
+      from: 'next !== undefined && isJump[at] ? next : own',
+      to: 'own',
+    },
     killedBy: 'only a cursor within a block or a jump has a pin',
   },
   {
     name: 'later-cursor-overrides-checkpoint',
-    patch: { file: 'light/pages.ts', from: 'if (hasNextSet(given, block)) return', to: 'return' },
+    patch: { file: 'client/consumer/pages.ts', from: 'if (hasNextSet(given, block)) return', to: 'return' },
     killedBy: 'a cursor of a forged history is refused with a checkpoint before or after it',
   },
   {
@@ -177,22 +185,22 @@ export default [
   },
   {
     name: 'page-not-read-ahead',
-    patch: { file: 'light/page-requests.ts', from: '&& !ahead.isVoid', to: '&& false' },
+    patch: { file: 'client/consumer/page-requests.ts', from: '&& !ahead.isVoid', to: '&& false' },
     killedBy: 'a consumer asks for the page after a large one before it yields',
   },
   {
     name: 'empty-range-without-cursor',
-    patch: { file: 'light/pages.ts', from: 'if (needsStep && ', to: 'if (false && ' },
+    patch: { file: 'client/consumer/pages.ts', from: 'if (needsStep && ', to: 'if (false && ' },
     killedBy: 'a periodic job gets a cursor on a chain without blocks',
   },
   {
     name: 'cursor-forgets-since',
-    patch: { file: 'light/cursor.ts', from: 'checkpoint.time < since &&', to: 'false &&' },
+    patch: { file: 'client/consumer/cursor.ts', from: 'checkpoint.time < since &&', to: 'false &&' },
     killedBy: 'a start may be a date, but no time in seconds',
   },
   {
     name: 'lag-by-one-node',
-    patch: { file: 'light/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
+    patch: { file: 'client/consumer/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
     killedBy: 'a node has one second to report more than a stale one',
   },
   {

@@ -182,7 +182,7 @@ export default [
   {
     name: 'cut-off-validator-ready',
     patch: {
-      file: 'node/status/sync-status.ts',
+      file: 'node/health/sync-status.ts',
       from: 'away?.isCutOff === true',
       to: 'away?.isCutOff === null',
     },
@@ -190,7 +190,7 @@ export default [
   },
   {
     name: 'relayed-validators-not-heard',
-    patch: { file: 'node/status/sync-status.ts', from: ', ...presence.relayed()]', to: ']' },
+    patch: { file: 'node/health/sync-status.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',
   },
   {
@@ -200,7 +200,7 @@ export default [
   },
   {
     name: 'stalled-disk-holds-writers',
-    patch: { file: 'node/status/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '' },
+    patch: { file: 'node/health/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '' },
     killedBy: 'a stall ends the submissions that wait',
   },
   {
@@ -210,18 +210,18 @@ export default [
   },
   {
     name: 'late-vote-frames-a-validator',
-    patch: { file: 'node/status/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
+    patch: { file: 'node/health/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
     killedBy: "an unverified vote in another validator's name is not measured",
   },
   {
     name: 'stranded-by-a-claim',
-    patch: { file: 'node/status/stranding.ts', from: 'firstBlocks.some(', to: 'firstBlocks.every(' },
+    patch: { file: 'node/health/stranding.ts', from: 'firstBlocks.some(', to: 'firstBlocks.every(' },
     killedBy: 'is not stranded while any peer may have its next block',
   },
   {
     name: 'stranded-during-state-sync',
     patch: {
-      file: 'node/status/stranding.ts',
+      file: 'node/health/stranding.ts',
       from: "history !== 'all' &&",
       to: 'history === undefined &&',
     },
@@ -229,12 +229,12 @@ export default [
   },
   {
     name: 'stuck-validator-counts-as-online',
-    patch: { file: 'node/status/health.ts', from: ' || stuckAt !== undefined', to: '' },
+    patch: { file: 'node/health/health.ts', from: ' || stuckAt !== undefined', to: '' },
     killedBy: 'a stuck validator does not count as online',
   },
   {
     name: 'voting-validator-called-stuck',
-    patch: { file: 'node/status/presence.ts', from: 'this.#behind.delete(validator)', to: '' },
+    patch: { file: 'node/health/presence.ts', from: 'this.#behind.delete(validator)', to: '' },
     killedBy: 'a validator that votes is not stuck',
   },
 ] satisfies Mutant[]

@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'lookup-for-each-dial',
-    patch: { file: 'names/names.ts', from: 'this.#lookups.get(host) ?? this.#start', to: 'this.#start' },
+    patch: { file: 'dns/names.ts', from: 'this.#lookups.get(host) ?? this.#start', to: 'this.#start' },
     killedBy: 'a slow lookup outlives its callers',
   },
   {
     name: 'last-answer-unused',
     patch: {
-      file: 'names/names.ts',
+      file: 'dns/names.ts',
       from: 'if (!this.#addresses.has(host)) throw',
       to: 'if (resolution.problem) throw',
     },
@@ -23,7 +23,7 @@ export default [
   },
   {
     name: 'parent-cgroups-ignored',
-    patch: { file: 'host/process-limits.ts', from: 'parts.slice(0, at + 1)', to: 'parts' },
+    patch: { file: 'node/process-limits.ts', from: 'parts.slice(0, at + 1)', to: 'parts' },
     killedBy: 'the limit on tasks is the lowest',
   },
 ] satisfies Mutant[]

@@ -23,17 +23,25 @@ export default [
   },
   {
     name: 'never-one-block-early',
-    patch: { file: 'light/delivery.ts', from: 'latest >= expiresAt', to: 'latest + 1 >= expiresAt' },
+    patch: {
+      file: 'client/consumer/delivery.ts',
+      from: 'latest >= expiresAt',
+      to: 'latest + 1 >= expiresAt',
+    },
     killedBy: 'a delivery is final, pending or never',
   },
   {
     name: 'never-despite-pruning',
-    patch: { file: 'light/delivery.ts', from: 'pruned.has(id) ?', to: 'false ?' },
+    patch: { file: 'client/consumer/delivery.ts', from: 'pruned.has(id) ?', to: 'false ?' },
     killedBy: 'one pruned block of a window rules out',
   },
   {
     name: 'changed-message-called-never',
-    patch: { file: 'light/delivery.ts', from: 'height: expiresAt }).ok', to: 'height: expiresAt })' },
+    patch: {
+      file: 'client/consumer/delivery.ts',
+      from: 'height: expiresAt }).ok',
+      to: 'height: expiresAt })',
+    },
     killedBy: 'a changed, unsigned or void message gets no answer',
   },
 ] satisfies Mutant[]

@@ -52,7 +52,7 @@ export default [
   },
   {
     name: 'disk-alarm-trusts-a-short-forecast',
-    patch: { file: 'node/status/alarms.ts', from: '< horizonDays', to: '< daysLeftMin' },
+    patch: { file: 'node/health/alarms.ts', from: '< horizonDays', to: '< daysLeftMin' },
     killedBy: 'a burst of writes after a start raises no disk alarm',
   },
 ] satisfies Mutant[]

@@ -33,12 +33,12 @@ export default [
   },
   {
     name: 'cut-off-pruning-node-says-unknown',
-    patch: { file: 'node/status/write-ports.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
+    patch: { file: 'node/api/write-ports.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
     killedBy: 'a node that may be behind reports no state',
   },
   {
     name: 'recovering-validator-is-its-own-witness',
-    patch: { file: 'node/status/sync-status.ts', from: ' || isRecovering ?', to: ' ?' },
+    patch: { file: 'node/health/sync-status.ts', from: ' || isRecovering ?', to: ' ?' },
     killedBy: 'the sync status follows from the facts',
   },
   {

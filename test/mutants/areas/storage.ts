@@ -119,7 +119,7 @@ export default [
   {
     name: 'namespace-index-behind-claimed-the-end',
     patch: {
-      file: 'node/status/namespace-view.ts',
+      file: 'node/api/namespace-view.ts',
       from: 'following === undefined && isComplete',
       to: 'following === undefined',
     },
@@ -197,7 +197,7 @@ export default [
   {
     name: 'ready-without-own-blocks',
     patch: {
-      file: 'node/status/lost-blocks.ts',
+      file: 'node/health/lost-blocks.ts',
       from: 'Math.max(sources.old?.tip.height ?? 0, ...voted)',
       to: 'Math.max(0, ...voted)',
     },

@@ -4,18 +4,18 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'usage-counted-the-block-at-until',
-    patch: { file: 'node/status/namespace-view.ts', from: 'Infinity : end - 1', to: 'Infinity : end' },
+    patch: { file: 'node/api/namespace-view.ts', from: 'Infinity : end - 1', to: 'Infinity : end' },
     killedBy: 'a period includes its start and excludes its end',
   },
   {
     name: 'usage-hid-pruning',
-    patch: { file: 'node/status/namespace-view.ts', from: 'first < view.firstHeight', to: 'false' },
+    patch: { file: 'node/api/namespace-view.ts', from: 'first < view.firstHeight', to: 'false' },
     killedBy: 'usage says if the end of the period is not reached',
   },
   {
     name: 'usage-from-a-lagging-index',
     patch: {
-      file: 'node/status/namespace-view.ts',
+      file: 'node/api/namespace-view.ts',
       from: 'view.height < Math.min(tip, last + 1)',
       to: 'false',
     },

@@ -1,6 +1,6 @@
 // A fake node whose blocks and namespace index are real.
 import type { BlockView } from '../../../src/api/index.ts'
-import { namespacePorts, usagePorts } from '../../../src/node/status/namespace-view.ts'
+import { namespacePorts, usagePorts } from '../../../src/node/api/namespace-view.ts'
 import { messagesOf, NamespaceIndex } from '../../../src/storage/index.ts'
 import type { Message } from '../../../src/types/index.ts'
 import { FakeNode } from '../api-node.ts'

@@ -1,7 +1,7 @@
 // A node that answers every read from a real chain and namespace index.
 import type { BlockView, MessageState } from '../../../src/api/index.ts'
 import { setOfGenesis } from '../../../src/codec/index.ts'
-import { namespacePorts } from '../../../src/node/status/namespace-view.ts'
+import { namespacePorts } from '../../../src/node/api/namespace-view.ts'
 import { messagesOf, NamespaceIndex } from '../../../src/storage/index.ts'
 import type { BlockId, MessageId } from '../../../src/types/index.ts'
 import { ChainNode } from '../chain-node.ts'

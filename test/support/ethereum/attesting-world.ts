@@ -16,7 +16,7 @@ import {
   type SignedList,
 } from '../../../src/codec/index.ts'
 import { deriveAttestingKey } from '../../../src/node/signing/attesting-key.ts'
-import { attestationPorts } from '../../../src/node/status/attestations-view.ts'
+import { attestationPorts } from '../../../src/node/api/attestations-view.ts'
 import { Attesting } from '../../../src/replica/attesting/attesting.ts'
 import type { AttestingOptions } from '../../../src/replica/attesting/options.ts'
 import { statementOfList } from '../../../src/replica/attesting/signatures.ts'

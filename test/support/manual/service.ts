@@ -6,9 +6,9 @@ import { explain } from '../../../src/cli/errors.ts'
 import { processTerminal } from '../../../src/cli/terminal.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
 import { readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
-import { variablesIn } from '../../../src/service/environment-file.ts'
-import { type System, systemOf } from '../../../src/service/index.ts'
-import { repositoryIdOf } from '../../../src/service/restic.ts'
+import { variablesIn } from '../../../src/systemd/environment-file.ts'
+import { type System, systemOf } from '../../../src/systemd/index.ts'
+import { repositoryIdOf } from '../../../src/systemd/restic.ts'
 
 const real = systemOf(process.env, process.cwd())
 const home = 'var/lib/diseq'

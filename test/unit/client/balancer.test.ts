@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client, isPruned } from '../../../src/client/index.ts'
-import { consume } from '../../../src/light/index.ts'
+import { consume } from '../../../src/client/consumer/index.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
-import { consume, LightClient } from '../../../src/light/index.ts'
+import { consume, LightClient } from '../../../src/client/consumer/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'
 import { ReadingNode } from '../../support/chains/reading-node.ts'
 import { freezing } from '../../support/consuming.ts'

@@ -7,7 +7,7 @@ import { inspect } from 'node:util'
 import { runCli } from '../../../src/cli/program.ts'
 import { exampleGenesisText } from '../../../src/home/examples.ts'
 import { Client, isDenied, type NodeAddress, trustGenesis } from '../../../src/index.ts'
-import { LightClient } from '../../../src/light/index.ts'
+import { LightClient } from '../../../src/client/consumer/index.ts'
 import { tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeCall } from '../../../src/codec/index.ts'
-import { LightClient, trustCheckpoint } from '../../../src/light/index.ts'
+import { LightClient, trustCheckpoint } from '../../../src/client/consumer/index.ts'
 import { Auctions } from '../../../src/sealed/auctions.ts'
 import { followRounds, type RoundsOptions } from '../../../src/sealed/index.ts'
 import type { MessageId } from '../../../src/types/index.ts'

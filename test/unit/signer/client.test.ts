@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { Duplex } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { NameError, names, type Resolution } from '../../../src/names/index.ts'
+import { NameError, names, type Resolution } from '../../../src/dns/index.ts'
 import { SignerClient } from '../../../src/signer/index.ts'
 import type { Hash } from '../../../src/types/index.ts'
 

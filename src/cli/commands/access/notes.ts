@@ -1,6 +1,6 @@
 // What an edit of the lists has left undone.
-import type { AccessView } from '../../../node/status/access-view.ts'
-import { irrevocableRequestsText } from '../../../node/status/permissions-view.ts'
+import type { AccessView } from '../../../node/api/access-view.ts'
+import { irrevocableRequestsText } from '../../../node/health/permissions-view.ts'
 import { shellWord } from '../../format.ts'
 import { ownerText, successorText } from '../../owners.ts'
 import { companiesOf, incomingKeysOf } from './incoming-keys.ts'

@@ -2,7 +2,7 @@
 import { peerIds } from '../../../home/option-types.ts'
 import { editDistance } from '../../../util/spelling.ts'
 import { nameText } from '../../../membership/names.ts'
-import type { AccessView } from '../../../node/status/access-view.ts'
+import type { AccessView } from '../../../node/api/access-view.ts'
 import { UsageError } from '../../errors.ts'
 
 export type Peer = Pick<AccessView['peers'][number], 'name' | 'reasons' | 'owner'> & {

@@ -1,6 +1,6 @@
 // What `diseq restore` says about the peers and tokens of a backup. Any of them may have been revoked since.
 import { isSignerHome } from '../../../home/keys.ts'
-import type { AccessView } from '../../../node/status/access-view.ts'
+import type { AccessView } from '../../../node/api/access-view.ts'
 import { formatText, shellWord, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
 import { storedView } from './view.ts'

@@ -3,7 +3,7 @@ import { Client, ClientError } from '../../../client/index.ts'
 import { homePaths } from '../../../home/home-paths.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { isThere } from '../../../home/text.ts'
-import type { AccessView } from '../../../node/status/access-view.ts'
+import type { AccessView } from '../../../node/api/access-view.ts'
 import { Failure } from '../../errors.ts'
 import { fetchRoute } from '../../node-routes.ts'
 

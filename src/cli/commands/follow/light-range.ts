@@ -3,8 +3,15 @@ import type { CallContext } from '../../../client/core/options.ts'
 import { retry } from '../../../client/core/retries.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
 import { ClientError } from '../../../client/index.ts'
-import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf, subjectOf } from '../../../light/cursor.ts'
-import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../light/heights.ts'
+import {
+  anchorAt,
+  type Cursor,
+  knownBlockOf,
+  positionOf,
+  startOf,
+  subjectOf,
+} from '../../../client/consumer/cursor.ts'
+import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
 import { checkpointAt, type Trust } from '../../../proofs/index.ts'
 import type { Selected } from '../../namespaces.ts'
 import { noteDoubts } from '../../read-nodes.ts'

@@ -5,7 +5,7 @@ import { indispensable, powerChangeOf, setThresholdsOf } from '../../../membersh
 import type { RequestFile } from '../../../membership/files.ts'
 import { nameText } from '../../../membership/names.ts'
 import { rotationsOf } from '../../../membership/succession.ts'
-import type { AccessView } from '../../../node/status/access-view.ts'
+import type { AccessView } from '../../../node/api/access-view.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
 import { optionalDetails } from '../../node-routes.ts'

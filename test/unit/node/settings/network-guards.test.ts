@@ -5,7 +5,7 @@ import { type Flags, loadSettings } from '../../../../src/home/config.ts'
 import { guardsIn } from '../../../../src/network/patches/user-agent.ts'
 import { lackingGuards } from '../../../../src/home/guard-rules.ts'
 import { isGuarded } from '../../../../src/node/settings/network-guards.ts'
-import { accountWarnings, closedWarnings } from '../../../../src/node/status/permissions-view.ts'
+import { accountWarnings, closedWarnings } from '../../../../src/node/health/permissions-view.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { tempDir } from '../../../support/scope.ts'
 

@@ -1,0 +1,258 @@
+// Implements a connection on `Client`, `VerifiedClient` and `consume`.
+import { parseNode } from '../core/credentials.ts'
+import { requireDuration, timerMaxMs } from '../core/durations.ts'
+import { cancelled, deadlinePassed } from '../core/errors.ts'
+import { guarded } from '../core/iteration.ts'
+import { type OptionNames, only, warnOfUnknown } from '../core/option-names.ts'
+import { clientOptionNames } from '../core/options.ts'
+import { childOf } from '../core/signals.ts'
+import { Client, type SendOptions } from '../client.ts'
+import { ClientError } from '../core/errors.ts'
+import type { MessageSender } from '../signing/signing.ts'
+import type { OutgoingMessage } from '../json/replies.ts'
+import { parseSenders, type Senders } from '../signing/senders.ts'
+import { VerifiedClient } from '../verified.ts'
+import { checkMessage, mapMessages } from '../json/outgoing.ts'
+import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
+import { consume, type FollowerOptions } from '../consumer/index.ts'
+import type { Trust } from '../../proofs/index.ts'
+import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
+import { readFile } from './files.ts'
+import {
+  type ConsumedItem,
+  consumedOf,
+  type MessageInput,
+  type MessagePosition,
+  NotSequencedError,
+  outgoingOf,
+  positionOf,
+  type Sent,
+  type SignedMessage,
+  sentOf,
+} from './messages.ts'
+import { type ConnectOptions, requireAtMostOne, requireTrust, type Settings, settingsOf } from './settings.ts'
+
+const limitNames: OptionNames<CallLimits> = { signal: true, timeoutMs: true }
+
+/** Reads the files that the options name, and returns a client for those nodes. It makes no request, so it works while
+ *  they are down. @throws TypeError, RangeError, or the error of reading a file. */
+export async function connect(options: ConnectOptions): Promise<Connection> {
+  // The overloads of `send` only narrow its result.
+  return new NodeConnection(settingsOf(options)) as unknown as Connection
+}
+
+class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDelivery'> {
+  readonly client: Client
+  readonly sender: MessageSender | undefined
+  readonly #settings: Settings
+  readonly #closing = new AbortController()
+  /** For errors that concern no node in particular. */
+  readonly #node: string
+  #verified: VerifiedClient | undefined
+
+  constructor(settings: Settings) {
+    const { options, trust, sender } = settings
+    this.client = new Client({ ...only(options, clientOptionNames), ...(trust && { trust }) })
+    this.sender = sender
+    this.#settings = settings
+    this.#node = parseNode(options.nodes[0] ?? '').url
+  }
+
+  get trust(): Trust {
+    return this.#verified?.trust ?? requireTrust(this.#settings.trust, 'trust')
+  }
+
+  get options(): FollowerOptions {
+    return this.#optionsFor('options')
+  }
+
+  async send(
+    given: MessageInput | readonly MessageInput[],
+    options: SubmitOptions = {},
+  ): Promise<Sent | Sent[]> {
+    const isList = Array.isArray(given)
+    const messages = mapMessages(isList ? given : [given], outgoingOf)
+    const states = await this.#run(options.signal, (signal) =>
+      this.client.send(messages, sendOptionsOf(options, signal)),
+    )
+    try {
+      const sent = mapMessages(states, sentOf)
+      return isList ? sent : (sent[0] as Sent)
+    } catch (error) {
+      const mayBecomeFinal = states.some(({ state }) => state === 'final' || state === 'pending')
+      throw Object.assign(error as NotSequencedError, { mayBecomeFinal })
+    }
+  }
+
+  sendMany(
+    messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+    options: SubmitOptions = {},
+  ): Promise<Sent[]> {
+    return this.#run(options.signal, async (signal) => {
+      if (options.isGroup ?? Reflect.get(options, 'group'))
+        throw new TypeError('isGroup: send a group with send, as an array')
+      const sent: Sent[] = []
+      let takenCount = 0
+      const arrays = arraysOf(messages, () => takenCount++)
+      try {
+        for await (const states of this.client.sendMany(arrays, sendOptionsOf(options, signal)))
+          sent.push(...mapMessages(states, sentOf))
+      } catch (error) {
+        // Each message was an array of its own.
+        if (Object(error).index === 0) Object.assign(error as Error, { index: sent.length })
+        // Later messages are sent ahead, and their states are not known.
+        if (error instanceof NotSequencedError && (sent.length > 0 || takenCount > 1))
+          Object.assign(error, { mayBecomeFinal: true })
+        throw error
+      }
+      return sent
+    })
+  }
+
+  async sign(
+    message: MessageInput,
+    { sender = this.sender, ...limits }: CallLimits & { readonly sender?: MessageSender | undefined } = {},
+  ): Promise<SignedMessage> {
+    if (sender === undefined) throw new TypeError('sign needs a key: pass keyFile or sender to connect')
+    const outgoing = outgoingOf(message)
+    checkMessage(outgoing, limits)
+    return this.#verify('sign', limits, (verified, signal) => verified.sign(outgoing, sender, { signal }))
+  }
+
+  async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
+    const id = idOf(message)
+    return positionOf(await this.#run(limits.signal, (signal) => this.client.wait(id, { ...limits, signal })))
+  }
+
+  async proof(
+    message: string | { readonly id: string; readonly height?: number },
+    limits: CallLimits = {},
+  ): Promise<object> {
+    const id = idOf(message)
+    const height = typeof message === 'string' ? undefined : message.height
+    const found = await this.#verify('proof', limits, (verified, signal) =>
+      verified.message(id, { height, signal }),
+    )
+    if (found !== undefined) return found.proof as object
+    const where = height === undefined ? 'as final' : `in block ${height}`
+    throw new ClientError('refused', `no node has message ${id} ${where}`, { node: this.#node, status: 404 })
+  }
+
+  async checkDelivery(
+    given: MessageInput | readonly MessageInput[],
+    limits: CallLimits = {},
+  ): Promise<Delivery | Delivery[]> {
+    const isList = Array.isArray(given)
+    const messages = mapMessages(isList ? given : [given], outgoingOf)
+    const deliveries = await this.#verify('checkDelivery', limits, (verified, signal) =>
+      checkDeliveries(verified, { ...this.options, signal }, messages),
+    )
+    return isList ? deliveries : (deliveries[0] as Delivery)
+  }
+
+  consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+    return guarded(this.#consume(options))
+  }
+
+  async *#consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+    requireAtMostOne(options, ['sendersFile', 'senders'])
+    const { sendersFile, ...range } = options
+    const senders = sendersFile === undefined ? range.senders : sendersIn(sendersFile)
+    const closing = this.#closing.signal
+    if (closing.aborted) throw cancelled(this.#node, closing)
+    const call = childOf(closing, range.signal)
+    try {
+      for await (const item of consume({
+        ...this.#optionsFor('consume'),
+        ...range,
+        senders,
+        signal: call.signal,
+      }))
+        yield consumedOf(item)
+    } finally {
+      call.abort()
+    }
+    // A range that was cut short must not look complete.
+    if (closing.aborted && !range.signal?.aborted && (range.to ?? Infinity) !== Infinity)
+      throw cancelled(this.#node, closing)
+  }
+
+  updateTrust(limits: CallLimits = {}): Promise<Trust> {
+    return this.#verify('updateTrust', limits, (verified, signal) => verified.updateTrust({ signal }))
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the connection was closed'))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #optionsFor(user: string): FollowerOptions {
+    return { ...this.#settings.options, trust: requireTrust(this.#settings.trust, user) }
+  }
+
+  /** Runs a call with a signal that also aborts at `close`. */
+  async #run<T>(signal: AbortSignal | undefined, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    // A controller for each of many small calls would be most of their cost.
+    if (!signal) return call(this.#closing.signal)
+    const both = childOf(this.#closing.signal, signal)
+    try {
+      return await call(both.signal)
+    } finally {
+      both.abort()
+    }
+  }
+
+  /** Runs a call of `VerifiedClient`, which has no timeouts for whole calls. */
+  async #verify<T>(
+    user: string,
+    limits: CallLimits,
+    call: (verified: VerifiedClient, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    warnOfUnknown(user, limits, limitNames)
+    this.#verified ??= new VerifiedClient(only(this.#optionsFor(user), clientOptionNames))
+    const timeoutMs = requireDuration('timeoutMs', limits.timeoutMs ?? Infinity)
+    const own = childOf(this.#closing.signal, limits.signal)
+    if (own.signal.aborted) throw cancelled(this.#node, own.signal)
+    const timer = timeoutMs > timerMaxMs ? undefined : setTimeout(() => own.abort(deadlinePassed), timeoutMs)
+    try {
+      return await call(this.#verified, own.signal)
+    } finally {
+      clearTimeout(timer)
+      own.abort()
+    }
+  }
+}
+
+/** @throws RangeError, because a misspelled `wait` would pass for finality. */
+function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal): SendOptions {
+  if (wait === undefined) return { ...others, signal }
+  if (wait === 'final' || typeof wait === 'boolean') return { ...others, wait, signal }
+  throw new RangeError(`wait: expected 'final', got ${String(wait)}`)
+}
+
+async function* arraysOf(
+  messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+  onTaken: () => void,
+): AsyncGenerator<OutgoingMessage[]> {
+  for await (const message of messages) {
+    onTaken()
+    yield mapMessages([message], outgoingOf)
+  }
+}
+
+/** @throws TypeError */
+function idOf(message: string | { readonly id: string }): string {
+  const id = typeof message === 'string' ? message : message?.id
+  const hex = typeof id === 'string' ? id.trim().toLowerCase().replace(/^0x/, '') : ''
+  if (/^[\da-f]{64}$/.test(hex)) return hex
+  throw new TypeError('message: expected the result of send or sign, or an id of 64 hex digits')
+}
+
+function sendersIn(path: string | URL): Senders {
+  const senders = parseSenders(readFile('sendersFile', path))
+  if (senders.ok) return senders.value
+  throw new RangeError(`sendersFile ${path}: ${senders.reason}`)
+}

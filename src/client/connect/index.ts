@@ -1,0 +1,16 @@
+// `connect`: one object that sends, signs, waits, consumes and proves. It adds no rules to those of `client` and `light`.
+export type { Delivery } from '../consumer/delivery.ts'
+export { connect } from './connect.ts'
+export type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
+export { type Json, readJson } from './json.ts'
+export {
+  type ConsumedItem,
+  type Entry,
+  type MessageInput,
+  type MessagePosition,
+  NotSequencedError,
+  type Sent,
+  type SignedMessage,
+} from './messages.ts'
+export type { ConnectOptions } from './settings.ts'
+export { messageFromText, messageToText } from './text.ts'

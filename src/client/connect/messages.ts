@@ -1,0 +1,121 @@
+// Messages and results as a connection takes and gives them, and their conversion from and to those of `client` and `light`.
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import { copyOf, dataOf } from '../json/outgoing.ts'
+import type { Item, MessageItem, ProgressItem, SkippedItem } from '../consumer/index.ts'
+import type { MessageId } from '../../types/index.ts'
+import { type Json, readJson } from './json.ts'
+
+export interface MessageInput {
+  /** Bytes, or text, which is sent as UTF-8. */
+  readonly data: string | Uint8Array
+  /** 1 to 64 bytes of UTF-8. */
+  readonly namespace?: string
+  /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. Defaults to 0, so resending is
+   *  idempotent. */
+  readonly timestamp?: number
+  /** The last height whose block may include it. */
+  readonly expiresAt?: number
+}
+
+export interface SignedMessage extends OutgoingMessage {
+  readonly id: MessageId
+  readonly timestamp: number
+  readonly expiresAt: number
+}
+
+export interface Sent {
+  /** The hash of the message. */
+  readonly id: MessageId
+  /** Whether an identical message was sent before. The two are then one message. */
+  readonly isDuplicate: boolean
+}
+
+export interface MessagePosition {
+  /** The hash of the message. */
+  readonly id: MessageId
+  /** The height of its block. */
+  readonly height: number
+  /** Its index in that block. */
+  readonly index: number
+}
+
+/** An item of the kind `message`. */
+export interface Entry extends MessageItem {
+  /** `data` without the envelope of a valid signature. `sender` says whether it has one. */
+  readonly content: Uint8Array
+  /** `content` as UTF-8, with U+FFFD for invalid bytes. */
+  readonly text: string
+  /** `readJson(content)`: the same value in every language, or null. It is parsed at each access, and not enumerable. */
+  readonly json?: unknown
+}
+
+export type ConsumedItem = Entry | SkippedItem | ProgressItem
+
+/** A message can no longer become final. */
+export class NotSequencedError extends Error {
+  override readonly name = 'NotSequencedError'
+  readonly code = 'not-sequenced'
+  /** Whether other messages of the call may be final, or still become so. */
+  readonly mayBecomeFinal: boolean = false
+  readonly id: MessageId
+  readonly state: 'expired' | 'refused'
+  /** Which message of the call to `send` or `sendMany` it is, counted from 0. */
+  declare readonly index?: number
+
+  constructor({ id, state, reason }: Pick<MessageState, 'id' | 'state' | 'reason'>) {
+    const what = state === 'expired' ? 'has expired' : 'was refused'
+    super(`message ${id} ${what}, and can no longer become final${reason ? `: ${reason}` : ''}`)
+    this.id = id
+    this.state = state === 'expired' ? state : 'refused'
+  }
+}
+
+/** A byte order mark is part of a message, as in Python. */
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
+/** @throws TypeError for text that UTF-8 cannot represent. */
+export function outgoingOf(message: MessageInput): OutgoingMessage {
+  if (typeof message !== 'object' || message === null)
+    throw new TypeError('message: expected an object such as { namespace, data }')
+  const { data } = message
+  if (typeof data !== 'string') return message as OutgoingMessage
+  return Object.assign(copyOf(message), { data: dataOf(data) })
+}
+
+/** @throws NotSequencedError */
+export function sentOf(state: MessageState): Sent {
+  const isDuplicate = state.isDuplicate === true
+  return state.state === 'pending' ? { id: state.id, isDuplicate } : { ...positionOf(state), isDuplicate }
+}
+
+/** @param state one that is not pending. @throws NotSequencedError */
+export function positionOf(state: MessageState): MessagePosition {
+  if (state.state !== 'final') throw new NotSequencedError(state)
+  return { id: state.id, height: state.height as number, index: state.index as number }
+}
+
+/** Only a program that reads `text` pays for decoding it. */
+const textProperty = {
+  enumerable: true,
+  get(this: Entry): string {
+    return decoder.decode(this.content)
+  },
+}
+
+/** A program may replace it with a field of its own. */
+const jsonProperty = {
+  configurable: true,
+  get(this: Entry): Json {
+    return readJson(this.content)
+  },
+  set(this: Entry, value: unknown): void {
+    Object.defineProperty(this, 'json', { value, writable: true, enumerable: true })
+  },
+}
+
+export function consumedOf(item: Item): ConsumedItem {
+  if (item.kind !== 'message') return item
+  const entry = Object.assign(item, { content: item.content ?? item.data })
+  Object.defineProperty(entry, 'json', jsonProperty)
+  return Object.defineProperty(entry, 'text', textProperty) as Entry
+}

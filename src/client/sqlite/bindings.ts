@@ -1,0 +1,60 @@
+// Makes JavaScript's drivers bind parameters as Python's does. By themselves they bind every number as REAL, and differ
+// on undefined, booleans and empty byte arrays.
+import { warnOnce } from '../../util/warn-once.ts'
+import { isPlainObject } from './outcomes.ts'
+import type { SqliteDatabase } from './ports.ts'
+
+type Method = (...values: unknown[]) => unknown
+
+const bindingMethods = ['run', 'get', 'all', 'iterate', 'bind', 'values']
+/** `node:sqlite` binds an array without memory as NULL. */
+const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
+/** By the driver's method. Statements share them, because rules often prepare one for each message. */
+const converters = new WeakMap<Method, Method>()
+
+/** A view of the connection, whose statements convert their parameters. */
+export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
+  const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
+    const statement = db.prepare(...args) as unknown as Record<string, Method | undefined>
+    for (const name of bindingMethods) {
+      const method = statement[name]
+      if (method) statement[name] = converters.get(method) ?? converterOf(method)
+    }
+    return statement
+  }
+  return new Proxy(db, {
+    get(_, name) {
+      if (name === 'prepare') return prepare
+      const value: unknown = Reflect.get(db, name)
+      // Native methods refuse a proxy as their receiver.
+      return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
+    },
+  })
+}
+
+function converterOf(method: Method): Method {
+  function converter(this: unknown, ...values: unknown[]): unknown {
+    return method.apply(this, values.map(parameterOf))
+  }
+  // A driver that caches its statements returns them already converted.
+  converters.set(method, converter).set(converter, converter)
+  return converter
+}
+
+/** An argument is a value, a list of values, or named values. */
+function parameterOf(given: unknown): unknown {
+  if (Array.isArray(given)) return given.map(boundValueOf)
+  if (isPlainObject(given))
+    return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
+  // Converting these too would make this replica diverge from those on an earlier release.
+  if (typeof given === 'object' && given !== null && !ArrayBuffer.isView(given))
+    warnOnce(
+      'a strict replica converts named parameters only in a plain object; those of a class instance can make it diverge',
+    )
+  return boundValueOf(given)
+}
+
+function boundValueOf(value: unknown): unknown {
+  if (typeof value === 'boolean' || Number.isSafeInteger(value)) return BigInt(value as boolean | number)
+  return ArrayBuffer.isView(value) && value.byteLength === 0 ? emptyBlob : (value ?? null)
+}

@@ -1,0 +1,47 @@
+// Finds the first message at which two replicas differ. Running digests that differ once stay different, so it bisects.
+import { isHexOf } from '../../codec/index.ts'
+import { ReplicaError } from './errors.ts'
+
+/** The running digest after a message, as JSON that replicas in any language exchange. */
+export interface Digest {
+  /** The message's number, or 0 before the first. */
+  readonly number: number
+  /** 64 hex digits. */
+  readonly digest: string
+}
+
+/** Fetches the result of another replica's `digest(number)`. */
+export type DigestSource = (number: number) => unknown
+
+/** The result of `Replica.compare`. */
+export interface Comparison {
+  /** `equal` up to the message; `diverged` at it; or at or before it, where one replica has pruned. */
+  readonly result: 'equal' | 'diverged' | 'diverged-earlier'
+  /** That message's number. */
+  readonly number: number
+}
+
+export async function compare(own: (number: number) => Digest, other: DigestSource): Promise<Comparison> {
+  const last = await probe(own, other, Number.MAX_SAFE_INTEGER)
+  if (last.isEqual) return { result: 'equal', number: last.number }
+  let [agreed, differing] = [0, last.number]
+  while (differing - agreed > 1) {
+    const middle = Math.floor((agreed + differing) / 2)
+    const { number, isEqual } = await probe(own, other, middle)
+    if (number < middle) throw new RangeError(`the other replica no longer has message ${middle}`)
+    if (isEqual) agreed = number
+    else if (number > middle) return { result: 'diverged-earlier', number }
+    else differing = number
+  }
+  return { result: 'diverged', number: differing }
+}
+
+/** Compares the nearest message that both replicas retain. */
+async function probe(own: (number: number) => Digest, other: DigestSource, wanted: number) {
+  const { number, digest }: Partial<Digest> = Object(await other(own(wanted).number))
+  if (number === undefined || !Number.isSafeInteger(number) || !isHexOf(digest, 32))
+    throw new TypeError("expected the result of the other replica's digest(number)")
+  const mine = own(number)
+  if (mine.number !== number) throw new ReplicaError('pruned', 'the replicas retain no message in common')
+  return { number, isEqual: mine.digest === digest }
+}

@@ -1,0 +1,65 @@
+// A digest of tables. test/vectors/replica-tables.json defines it, and holds Python to the same bytes.
+import { sha256 } from '#crypto'
+import { toHex } from '../../crypto/portable/hex.ts'
+import type { SqliteDatabase, SqliteValue } from './ports.ts'
+import { ofApplication, type Row, Sql } from './sql.ts'
+
+const encoder = new TextEncoder()
+
+/** A hash of the names, values and types in these tables, by default all of the application's. It does not depend on the
+ *  driver, on the order of rows or columns, or on empty tables. It reads and sorts every row, without generated columns.
+ *  @throws RangeError for an unknown table. */
+export function digestTables(db: SqliteDatabase, tables?: readonly string[]): string {
+  const sql = new Sql(db)
+  const all = namesIn(sql, `sqlite_master WHERE type = 'table' AND ${ofApplication}`)
+  const unknown = tables?.find((name) => !all.includes(name))
+  if (unknown !== undefined) throw new RangeError(`tables: the application has no table ${quoted(unknown)}`)
+  let digest = '0'.repeat(64)
+  for (const table of all.filter((name) => tables?.includes(name) ?? true))
+    for (const line of linesOf(sql, table)) digest = toHex(sha256(encoder.encode(digest + line)))
+  return digest
+}
+
+/** SQLite encodes all but REAL values, so that no driver converts them. Its text for a REAL depends on its version. */
+function* linesOf(sql: Sql, table: string): Generator<string> {
+  const columns = namesIn(sql, "pragma_table_info(?, 'main')", table).map(quoted)
+  const cells = columns.map(
+    (name, at) =>
+      `CASE typeof(${name}) WHEN 'real' THEN ${name} ELSE typeof(${name}) || hex(${name}) END AS c${at}`,
+  )
+  const order = columns.map((_, at) => at + 1)
+  let isFirst = true
+  for (const row of rowsOf(
+    sql,
+    `SELECT ${cells.join()} FROM main.${quoted(table)} ORDER BY ${order.join()}`,
+  )) {
+    if (isFirst) yield [quoted(table), ...columns].join()
+    isFirst = false
+    yield Object.values(row).map(cellOf).join()
+  }
+}
+
+function cellOf(value: unknown): string {
+  if (typeof value !== 'number') return String(value)
+  const bytes = new Uint8Array(8)
+  // -0 and 0 sort as equal, so they must have one encoding.
+  new DataView(bytes.buffer).setFloat64(0, value === 0 ? 0 : value)
+  return `real${toHex(bytes)}`
+}
+
+function namesIn(sql: Sql, source: string, ...values: SqliteValue[]): string[] {
+  return Array.from(rowsOf(sql, `SELECT name FROM ${source} ORDER BY name`, ...values), ({ name }) =>
+    String(name),
+  )
+}
+
+function rowsOf(sql: Sql, query: string, ...values: SqliteValue[]): Iterable<Row> {
+  const statement = sql.prepared(query) as { iterate?(...values: SqliteValue[]): Iterable<Row> }
+  if (statement.iterate === undefined)
+    throw new TypeError('db: expected a connection of node:sqlite or better-sqlite3')
+  return statement.iterate(...values)
+}
+
+function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}

@@ -1,1 +1,0 @@
-export { cgroupMemoryBytes, tasksMax } from './process-limits.ts'
