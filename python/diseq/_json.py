@@ -1,4 +1,5 @@
-"""Reads a message's JSON. test/vectors/message-json.json holds src/client/connect/json.ts to the same values and refusals."""
+"""Reads a message's JSON. test/vectors/message-json.json holds src/client/connect/json.ts to the same values
+and refusals."""
 
 import json
 import re

@@ -169,7 +169,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
 
 interface Call {
   readonly command: Command
-  /** The command path, such as `signing import`. */
+  /** The command path, such as `signing resume`. */
   readonly names: readonly string[]
   readonly words: readonly string[]
 }

@@ -102,7 +102,7 @@ export type Fault =
         readonly isDecided: boolean
         readonly forMs: number
       }
-    /** The operator runs `diseq signing start-over`, although the record is intact. */
+    /** The operator runs `diseq signing resume`, although the record is intact. */
     | { readonly kind: 'start-over'; readonly node: number; readonly forMs: number }
     /** The validator moves to another machine by exporting and importing its signing record. */
     | { readonly kind: 'move'; readonly node: number; readonly withDatabase: boolean; readonly forMs: number }

@@ -4,7 +4,7 @@ import { accountsPathOf } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
-import { editsOf, generatedNotice, type PlanBuilder } from './plan-builder.ts'
+import { generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import { execLines, isHidden } from './plan-node.ts'
 import { type Password, repositoryIdOf } from './restic.ts'
 import { watchedFiles } from './scheduled-backup.ts'
@@ -38,11 +38,7 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
     throw new ServiceError(
       'restic is not installed, and backups need it; on Debian or Ubuntu, run "apt-get install restic"',
     )
-  const identified = withVariable(
-    adoptForgetting(builder, before),
-    'BACKUP_ID',
-    old.BACKUP_ID || server.newId,
-  )
+  const identified = withVariable(before, 'BACKUP_ID', old.BACKUP_ID || server.newId)
   const text =
     options.repository === undefined
       ? identified
@@ -85,18 +81,11 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
 }
 
 /** The variables that the operator gives the job. They override those of its generated drop-in. */
-function overridesOf({ layout, files, shipped, unitSources, backupFiles }: Server): Record<string, string> {
-  const edits = editsOf(
-    directivesOf(files.get(layout.unit(units.backup))),
-    shipped[`systemd/${units.backup}`],
-  )
+function overridesOf({ layout, files, unitSources, backupFiles }: Server): Record<string, string> {
   const dropIns = [...(unitSources.get(units.backup)?.dropIns ?? [])].flatMap(([path, text]) =>
     path === layout.generated(units.backup) ? [] : directivesOf(text),
   )
-  return Object.assign(
-    variablesOfUnit([...edits, ...dropIns]),
-    ...backupFiles.map((path) => variablesIn(files.get(path))),
-  )
+  return Object.assign(variablesOfUnit(dropIns), ...backupFiles.map((path) => variablesIn(files.get(path))))
 }
 
 /** @throws ServiceError */
@@ -113,19 +102,6 @@ function requireOutside(backedUp: readonly string[], repository = ''): void {
   const outer = backedUp.find((each) => path.startsWith('/') && isInside(resolve(path), resolve(each)))
   if (outer !== undefined)
     throw new ServiceError(`${path}: the repository would back itself up; choose one outside ${outer}`)
-}
-
-/** An operator who has deleted `restic forget` from the unit of 0.7.0 wants every snapshot kept.
- *  @param variables the text of the backup's environment file. @returns its new text. */
-function adoptForgetting(builder: PlanBuilder, variables: string): string {
-  const { layout, files } = builder.server
-  const runs = (command: string) =>
-    directivesOf(files.get(layout.unit(units.backup))).some(({ value }) => value.includes(command))
-  if (!runs('restic backup') || runs('restic forget')) return variables
-  builder.notes.push(
-    `As before, no snapshot is ever removed: ${layout.backupVariables} sets BACKUP_FORGET=off.`,
-  )
-  return withVariable(variables, 'BACKUP_FORGET', 'off')
 }
 
 /** Plans the restic repository and its password. The repository is tested before an existing password is replaced, so that

@@ -7,18 +7,6 @@ import type { PlanBuilder } from './plan-builder.ts'
 import { ServiceError } from './system.ts'
 import { directivesOf, listOf, variablesOfUnit } from './unit-syntax.ts'
 
-/** The checksums of alerts.yml in the releases up to 0.8.0. Later ones install it with its checksum in the last line. */
-const releasedAlerts = [
-  'ca7182435e958bbb',
-  '6ece06a28f6b5731',
-  'b4a01aabe9da57f2',
-  'eb2d9e8d5833feb6',
-  '54a3159c6688b0fe',
-  'ed7dfb305e2fda47',
-  'dd4b8e42c6d285cd',
-  'e870c04a4998fc2c',
-  '29216c3f76bbcf7f',
-]
 const listenFlag = '--web.listen-address'
 
 /** @param token of a monitoring account. Without it, only an earlier set-up is updated. @throws ServiceError */
@@ -48,7 +36,7 @@ function planAlerts(builder: PlanBuilder): void {
   const rules = shipped['prometheus/alerts.yml'] ?? ''
   const old = files.get(alerts) ?? rules
   const oldRules = old.replace(/[^\n]*\n$/, '')
-  if (old === rules || old === oldRules + lastLineOf(oldRules) || releasedAlerts.includes(checksumOf(old)))
+  if (old === rules || old === oldRules + lastLineOf(oldRules))
     builder.write(alerts, rules + lastLineOf(rules))
   else
     builder.notes.push(

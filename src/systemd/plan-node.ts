@@ -51,7 +51,6 @@ export function planNode(builder: PlanBuilder): boolean {
   const { layout, user, home } = server
   requireOwnDirectory(builder)
   requireUsable(server)
-  requireSameVariables(server)
   requireReadableAccounts(server, { hasNode: true })
   builder.steps.push(...userSteps(user, home))
   planOwners(builder)
@@ -105,17 +104,6 @@ function requireUsable({ home, user, stores, database }: Server): void {
       `${link} leads to ${path}, which does not belong to the user ${user.name}; if that path is right, run "${useradd}chown ${chown}", and repeat this command`,
     )
   }
-}
-
-/** Refuses a diseq.env that a hand-written unit does not read, because the installed unit would bring it into effect.
- *  @throws ServiceError */
-function requireSameVariables({ layout, files, variables, gainsNodeVariables }: Server): void {
-  if (!gainsNodeVariables) return
-  for (const [name, value] of Object.entries(variablesIn(files.get(layout.nodeVariables))))
-    if (variables[name] !== value)
-      throw new ServiceError(
-        `${layout.nodeVariables}: the present unit does not read this file, but the installed one would take ${name} from it; add "EnvironmentFile=-/etc/diseq/diseq.env" to the unit if that is right, or else remove the variable, and repeat this command`,
-      )
 }
 
 /** Refuses an accounts file that the node or the backup job could not read after the installation. @throws ServiceError */

@@ -3,14 +3,14 @@
 import { requireNoFault } from './environment-file.ts'
 import { units } from './layout.ts'
 import { type BackupOptions, planBackup } from './plan-backup.ts'
-import { editsOf, PlanBuilder } from './plan-builder.ts'
+import { isEdited, PlanBuilder } from './plan-builder.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings, requireReadableAccounts } from './plan-node.ts'
 import { repositoryIdOf } from './restic.ts'
 import type { Plan, Step } from './steps.ts'
 import type { Installed, Server } from './survey.ts'
 import { ServiceError } from './system.ts'
-import { directivesOf, unitPath } from './unit-syntax.ts'
+import { unitPath } from './unit-syntax.ts'
 
 export interface InstallOptions extends BackupOptions {
   /** False if something else runs the node, such as Compose. */
@@ -96,9 +96,7 @@ export function planUninstall({ layout, files, variables }: Installed, shipped: 
   ].filter((path) => files.has(path))
   if (paths.length === 0) return { steps: [], notes: ['No service is installed.'] }
   const edited = [units.node, units.backup, units.timer]
-    .filter(
-      (name) => editsOf(directivesOf(files.get(layout.unit(name))), shipped[`systemd/${name}`]).length > 0,
-    )
+    .filter((name) => isEdited(files.get(layout.unit(name)), shipped[`systemd/${name}`]))
     .map(layout.unit)
   const systemctl = (...args: string[]): Step => ({ kind: 'run', command: ['systemctl', ...args] })
   return {

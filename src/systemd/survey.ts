@@ -51,8 +51,6 @@ export interface Installed {
   readonly environmentFiles: readonly string[]
   /** Likewise for the backup job, in the order in which they apply. */
   readonly backupFiles: readonly string[]
-  /** Whether the node reads diseq.env only once the installation has replaced its hand-written unit. */
-  readonly gainsNodeVariables: boolean
   /** The environment variables that the node's unit, its drop-ins and its environment files set. The command's
    *  `--home` and `--accounts-file` override theirs. */
   readonly variables: Readonly<Record<string, string>>
@@ -170,9 +168,6 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     files,
     environmentFiles,
     backupFiles,
-    gainsNodeVariables:
-      !inEffect.includes(nodeVariables) &&
-      !directives.some(({ key, value }) => key === 'EnvironmentFile' && value === ''),
     variables: Object.assign(variablesOfUnit(directives), ...ofFiles, variablesOfFlags(directives)),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }

@@ -102,7 +102,7 @@ export function requireNoneCancelled(
 }
 
 /** The first of these directives or their variables to which a later drop-in gives another value. */
-export function overriddenName(directives: readonly Directive[], laterText: string): string | undefined {
+function overriddenName(directives: readonly Directive[], laterText: string): string | undefined {
   const later = settingsOf(directivesOf(laterText))
   return [...settingsOf(directives)].find(([name, value]) => (later.get(name) ?? value) !== value)?.[0]
 }

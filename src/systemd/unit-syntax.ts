@@ -21,12 +21,6 @@ export function directivesOf(text = ''): Directive[] {
   return directives
 }
 
-export function textOfDirectives(directives: readonly Directive[]): string {
-  return [...Map.groupBy(directives, ({ section }) => section)]
-    .map(([section, own]) => `[${section}]\n${own.map(({ key, value }) => `${key}=${value}\n`).join('')}`)
-    .join('\n')
-}
-
 /** The values of a directive that adds to a list. An empty value resets the list. */
 export function listOf(directives: readonly Directive[], key: string): string[] {
   const values = directives.filter((each) => each.key === key).map(({ value }) => value)

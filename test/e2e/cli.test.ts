@@ -1,6 +1,6 @@
 // Commands that inspect and move a real node.
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { runCli } from '../../src/cli/program.ts'
@@ -109,33 +109,4 @@ test('pool shows what waits; debug dump gathers all but keys; inspect looks at a
   assert.match((await run('inspect', '--home', home)).out.join('\n'), /^final height +1 /m)
   assert.match((await run('inspect', '--home', home, '--block', '1')).out.join('\n'), /"in the chain"/)
   assert.equal((await run('inspect', '--home', home, '--block', '9')).code, 1)
-})
-
-test('a validator that moves takes its record along and signs again once the others reported their heights', async (context) => {
-  const { homes, folder, start, stop, addresses, finalize } = await aNetwork(context)
-  const home = homes[3] ?? ''
-  const signs = async () => {
-    const text = await (await fetch(`${addresses[3]}/metrics`)).text()
-    return /^diseq_node_signing 1$/m.test(text)
-  }
-  await finalize('one')
-  await stop(3)
-  const record = join(folder, 'record.json')
-  const exported = await run('signing', 'export', '--home', home)
-  writeFileSync(record, exported.out.join('\n'))
-  assert.match(exported.err.join('\n'), /Never start this node again/)
-  await assert.rejects(start(3), /signing resume --home/)
-  const imported = await run('signing', 'import', record, '--home', home, '--json')
-  assert.deepEqual(JSON.parse(imported.out[0] ?? ''), { home, signFrom: 0 })
-  await start(3)
-  await waitFor('it signs', signs)
-  for (let sent = 0; sent < 5; sent++) await finalize(`more ${sent}`)
-  await stop(3)
-  const view = JSON.parse((await run('inspect', '--home', home, '--json')).out[0] ?? '')
-  assert.equal(view.record.awaitsFloor, false)
-
-  const again = await run('signing', 'start-over', '--home', home, '--from', '20')
-  assert.match(again.out.join('\n'), /signing will resume once peers/)
-  assert.equal((await run('signing', 'import', join(folder, 'none'), '--home', home)).code, 2)
-  assert.ok(existsSync(record))
 })

@@ -18,7 +18,7 @@ export function addCompletionCommand(program: Command, { terminal }: Context): v
     })
 }
 
-/** A command path (`signing import`) and the subcommands and options that can follow it. */
+/** A command path (`signing resume`) and the subcommands and options that can follow it. */
 interface CommandLevel {
   readonly words: string
   readonly commands: readonly string[]

@@ -122,11 +122,10 @@ export async function openSigning(options: {
   return { keys: own, attestingKey, open, signing: new Signing({ record, votingKey, sets, log }) }
 }
 
-/** The error for a home whose signing record was exported. */
+/** The error for a home whose signing record was exported, which releases up to 0.9.0 could do. */
 export function exportedElsewhere(home: string): HomeError {
   const why = 'its signing record was exported, so its key may be in use on another machine'
-  const command = (name: string) => `"diseq signing ${name} --home ${home}"`
-  const goOn = `If the record was used by a home that is permanently lost, run ${command('start-over')}; if it never was and never will be used elsewhere, run ${command('resume')}`
+  const goOn = `Once no other machine can use the key, run "diseq signing resume --home ${home}"`
   return new HomeError(
     'exported',
     `${home}: ${why}; running two nodes with one key causes double-signing. ${goOn}`,

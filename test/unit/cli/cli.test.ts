@@ -69,8 +69,8 @@ test('help and the version come for whatever people type', async () => {
   assert.match(help.out, /^ {2}help \[command\] /m)
   for (const words of ['help send', 'send -h', 'SEND --help', 'help Send'])
     assert.deepEqual(await run(words.split(' ')), sendHelp, words)
-  const importHelp = await run(['signing', 'import', '--help'])
-  assert.deepEqual(await run(['help', 'signing', 'import']), importHelp)
+  const resumeHelp = await run(['signing', 'resume', '--help'])
+  assert.deepEqual(await run(['help', 'signing', 'resume']), resumeHelp)
   for (const word of ['-v', '-V', 'version']) assert.deepEqual(await run([word]), await run(['--version']))
   await assertWrongUsage(['help', 'sned'], /unknown command 'sned' \(Did you mean send\?\)/)
   await assertWrongUsage(['sned', '--help'], /unknown command 'sned' \(Did you mean send\?\)/)
@@ -343,10 +343,10 @@ test('a damaged signing record is given up by the command that its error names',
   const home = join(output, 'node0')
   for (const damage of ['', 'cut o', '{"record":"diseq-signing-record"} 0\n']) {
     writeFileSync(join(home, 'signing-record'), damage)
-    const exported = await run(['signing', 'export', '--home', home])
-    assert.equal(exported.code, 1)
+    const refused = await run(['start', '--home', home, '--log-level', 'silent'])
+    assert.equal(refused.code, 1)
     assert.match(
-      exported.err,
+      refused.err,
       /corrupted at line 1: .*Run "diseq signing resume" on this home; never restore a copy$/,
     )
     const { code, out } = await run(['signing', 'resume', '--home', home])

@@ -116,7 +116,7 @@ test('the synchronous model refuses a block interval, and the others one above 5
 test('a home that this user may not read is not taken for a missing one', async (t) => {
   const home = join(scratch, 'closed')
   assert.equal((await run('init', '--home', home, '--genesis', genesis)).code, 0)
-  const commands = [['start'], ['check'], ['signing', 'export']]
+  const commands = [['start'], ['check'], ['signing', 'resume']]
   // This also loads the commands' modules, which the other user below may not be allowed to read.
   for (const command of commands)
     assert.match(

@@ -1,11 +1,9 @@
 // Homes of validators that joined after genesis: the commands about their signatures know them by their signing record.
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { publicKeyOf } from '../../../src/crypto/native/index.ts'
 import { homePaths, makeHome } from '../../../src/home/home.ts'
-import { writeKeys } from '../../../src/home/keys.ts'
 import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import { startSigner } from '../../../src/node/signing/signer-process.ts'
 import { NodeRecordFile, SigningRecord } from '../../../src/storage/index.ts'
@@ -47,19 +45,11 @@ test('a home whose keys genesis does not have signs, and may have a signer, once
   assert.equal(await signer.stopped, undefined)
 })
 
-test('a lost home whose keys genesis does not have starts over, or takes an export in, before its first start', async () => {
+test('a lost home whose keys genesis does not have resumes before its first start', async () => {
   const { genesis } = await ChainBuilder.create()
-  const [lost, moved] = ['lost', 'moved'].map((name) => join(scratch, name)) as [string, string]
-  const { keys } = makeHome({ home: lost, genesis, config: {} })
-  writeKeys(moved, keys)
-  makeHome({ home: moved, genesis, config: {} })
-  const signing = async (...args: readonly string[]) => {
-    const { code, out, err } = await diseq(['signing', ...args])
-    assert.equal(code, 0, err)
-    return out
-  }
-  assert.match(await signing('start-over', '--home', lost), /signing will resume once peers/)
-  const record = join(scratch, 'record.json')
-  writeFileSync(record, await signing('export', '--home', lost))
-  assert.match(await signing('import', record, '--home', moved), /signing will resume once peers/)
+  const home = join(scratch, 'lost')
+  makeHome({ home, genesis, config: {} })
+  const { code, out, err } = await diseq(['signing', 'resume', '--home', home])
+  assert.equal(code, 0, err)
+  assert.match(out, /signing will resume once peers/)
 })

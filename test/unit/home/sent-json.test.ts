@@ -59,10 +59,6 @@ test('a file of another kind is named, and the command that prints the right one
   )
   assert.match(wrongKindOf('{"type":"diseq/1/receipt"}', 'genesis') ?? '', /^this is a proof/)
   assert.match(
-    wrongKindOf('{"record": "diseq-signing-record"}', 'proof') ?? '',
-    /^this is an exported signing/,
-  )
-  assert.match(
     wrongKindOf(`${'0a'.repeat(32)}\n`, 'validator-record') ?? '',
     /^this is a secret key; .* generate new/,
   )

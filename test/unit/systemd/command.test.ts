@@ -196,7 +196,7 @@ test("an installation is refused if it would cancel a line of the operator's", a
   await assert.rejects(service('install', '--home', home), /the installed unit would hide this one; move it/)
 
   mkdirSync(`${unit}.d`, { recursive: true })
-  renameSync(state.fragment, unit)
+  renameSync(state.fragment, layout.adopted('diseq.service'))
   writeFileSync(early, '[Service]\nEnvironment=DISEQ_LOG_LEVEL=debug\n')
   await assert.rejects(
     service('install', '--home', home),
@@ -208,20 +208,18 @@ test("an installation is refused if it would cancel a line of the operator's", a
   assert.match(await service('install', '--home', home), /^Installed/m)
 })
 
-test('a failed installation still says what it has replaced', async (t) => {
-  const { home, service, layout, state } = aServer(t)
-  mkdirSync(layout.unit(''), { recursive: true })
-  writeFileSync(layout.unit('diseq.service'), '[Service]\nUser=diseq\n')
+test('a failed installation still prints its notes', async (t) => {
+  const { home, service, state } = aServer(t)
   state.canStart = false
-  await assert.rejects(service('install', '--home', home), /the node did not start/)
-  assert.match(state.printed.join('\n'), /diseq.service gains .*EnvironmentFile=/)
+  await assert.rejects(service('install', '--home', home, ...withBackups), /the node did not start/)
+  assert.match(state.printed.join('\n'), /Keep a copy of \S+backup.password/)
 })
 
-test("the home is that of the unit's --home, and an uninstallation names it", async (t) => {
+test("the home is that of a drop-in's --home, and an uninstallation names it", async (t) => {
   const { home, service, layout } = aServer(t)
-  mkdirSync(layout.unit(''), { recursive: true })
-  const unit = `[Service]\nEnvironment=DISEQ_HOME=/old\nExecStart=/usr/bin/env diseq start --home "${home}"\n`
-  writeFileSync(layout.unit('diseq.service'), unit)
+  mkdirSync(`${layout.unit('diseq.service')}.d`, { recursive: true })
+  const dropIn = `[Service]\nEnvironment=DISEQ_HOME=/old\nExecStart=\nExecStart=/usr/bin/env diseq start --home "${home}"\n`
+  writeFileSync(layout.adopted('diseq.service'), dropIn)
   assert((await service('install')).includes(`diseq status --home`))
   assert((await service('uninstall')).includes(`pass --home ${home}.`))
 })

@@ -41,7 +41,6 @@ const fresh: Server = {
   ...{
     danglingFiles: [],
     variablesOnVolume: undefined,
-    gainsNodeVariables: false,
     otherDatabase: undefined,
     unitSources: new Map(),
   },
@@ -266,58 +265,21 @@ describe('the plan of an installation', () => {
     assert.throws(() => plan({ home: '/srv/a\nExecStart=b' }), /cannot use a path/)
   })
 
-  it("adopts the units of 0.7.0, and carries an operator's lines over", () => {
-    const oldBackup = shipped['systemd/diseq-backup.service']?.replace(
-      /^ExecStart=.*/m,
-      `ExecStart=/usr/bin/env diseq backup \${BACKUP_DIR} --database\nExecStart=/usr/bin/env restic unlock`,
-    )
-    const files = {
-      [nodeUnit]: shipped['systemd/diseq.service']?.replace(/^.*time-sync.*\n/gm, '') ?? '',
-      [backupUnit]: oldBackup ?? '',
-      [layout.backupVariables]: `RESTIC_REPOSITORY=${repository}\n`,
-      [layout.password]: 'secret\n',
-    }
-    const adopted = plan({ user, node: 'running', ...withFiles(files) })
-    assert.doesNotMatch(linesOf(adopted), /adopted|password|repository/)
-    assert.match(linesOf(adopted), /write \S+diseq-backup.path.*restart diseq.service.*back up now/s)
-
-    const edited =
-      files[nodeUnit]?.replace('diseq start', 'diseq start --pex off\nEnvironment=DISEQ_CLOSED=on') ?? ''
-    assert.match(
-      filesOf(plan(withFiles({ ...files, [nodeUnit]: edited }))).get(layout.adopted('diseq.service')) ?? '',
-      /\n\[Service]\nExecStart=\nExecStart=\/usr\/bin\/env diseq start --pex off\nEnvironment=DISEQ_CLOSED=on\n$/,
-    )
-    assert.throws(
-      () => plan(withFiles({ ...files, [backupUnit]: oldBackup?.replace('unlock', 'check') ?? '' })),
-      /commands were edited/,
-    )
+  it('refuses a unit with an added or a deleted line, but not one with a comment', () => {
+    const unit = shipped['systemd/diseq.service'] ?? ''
+    for (const edited of [`${unit}Environment=DISEQ_CLOSED=on\n`, unit.replace(/^EnvironmentFile=.*/m, '')])
+      assert.throws(
+        () => plan(withFiles({ [nodeUnit]: edited })),
+        /was edited.*"systemctl edit diseq.service"/,
+      )
+    assert.equal(filesOf(plan(withFiles({ [nodeUnit]: `# Mine\n${unit}` }))).get(nodeUnit), unit)
   })
 
-  it('keeps the order of environment files, and warns of one on a volume of its own', () => {
-    const unit = shipped['systemd/diseq.service']?.replace(
-      'Type=exec',
-      '$&\nEnvironmentFile=/etc/default/diseq',
-    )
-    assert.match(
-      filesOf(plan(withFiles({ [nodeUnit]: unit ?? '' }))).get(layout.adopted('diseq.service')) ?? '',
-      /^EnvironmentFile=\/etc\/default\/diseq\nEnvironmentFile=-\/etc\/diseq\/diseq.env$/m,
-    )
+  it('warns of an environment file on a volume of its own', () => {
     assert.match(
       plan({ variablesOnVolume: '/mnt/diseq' }).notes.join(),
       /diseq is not on the root file system/,
     )
-  })
-
-  it('lets no returning line override a variable in silence', () => {
-    const unit = '[Service]\nEnvironmentFile=/etc/default/diseq\nEnvironment=DISEQ_DENYLIST=a\n'
-    const withDenied = (peer) =>
-      plan({
-        ...withFiles({ [nodeUnit]: unit, [layout.nodeVariables]: `DISEQ_DENYLIST=${peer}\n` }),
-        ...{ gainsNodeVariables: true, variables: { DISEQ_DENYLIST: 'a' } },
-      })
-    assert.throws(() => withDenied('b'), /would take DISEQ_DENYLIST from it/)
-    assert.throws(() => withDenied('a\nDISEQ_ACCOUNTS_FILE=/old.yaml'), /would take DISEQ_ACCOUNTS_FILE/)
-    assert.match(withDenied('a').notes.join(), /gains .*DISEQ_KEEP_GUARDS=on, EnvironmentFile=-\S+diseq.env/)
   })
 
   it('refuses backups of another accounts file than the node reads', () => {
@@ -336,26 +298,6 @@ describe('the plan of an installation', () => {
         () => plan({ prometheusPackage: { ...fresh.prometheusPackage, unit } }, { monitorToken: 'token' }),
         /does not set ARGS/,
       )
-  })
-
-  it('brings no line into effect that a shipped one overrode', () => {
-    const unit = shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=DISEQ_HOME=/srv/old')
-    assert.match(
-      filesOf(plan(withFiles({ [nodeUnit]: unit ?? '' }))).get(layout.adopted('diseq.service')) ?? '',
-      /]\nEnvironment=DISEQ_HOME=\/srv\/old\nEnvironment=DISEQ_HOME=\/var\/lib\/diseq\n$/,
-    )
-  })
-
-  it('refuses an edit of the unit that a drop-in of its own overrides, and adopts a reset harmlessly', () => {
-    const denying = (peer) => `[Service]\nEnvironment=DISEQ_DENYLIST=${peer}\n`
-    for (const path of [layout.generated('diseq.service'), layout.adopted('diseq.service')])
-      assert.throws(
-        () => plan(withFiles({ [nodeUnit]: denying('b'), [path]: denying('a') })),
-        /also sets DISEQ_DENYLIST/,
-      )
-    const unit = shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=') ?? ''
-    const adopted = filesOf(plan(withFiles({ [nodeUnit]: unit }))).get(layout.adopted('diseq.service'))
-    assert.match(adopted ?? '', /^Environment=\nEnvironment=DISEQ_HOME=/m)
   })
 
   it("refuses the job's own accounts file, and always tests a job that has its own home", () => {
@@ -388,15 +330,6 @@ describe('the plan of an installation', () => {
     )
   })
 
-  it('keeps every trigger of an edited timer', () => {
-    const timer = '[Timer]\nOnUnitActiveSec=1h\nOnCalendar=weekly\n'
-    const files = filesOf(plan(withFiles({ [layout.unit('diseq-backup.timer')]: timer }), { repository }))
-    assert.match(
-      files.get(layout.adopted('diseq-backup.timer')) ?? '',
-      /^OnCalendar=\nOnUnitActiveSec=1h\nOnCalendar=weekly$/m,
-    )
-  })
-
   it('lets the job keep a copy below /var/tmp, which systemd would discard', () => {
     const dropInWith = (copy: string) =>
       filesOf(plan(withFiles({ [layout.backupVariables]: `BACKUP_DIR=${copy}\n` }), { repository })).get(
@@ -404,22 +337,6 @@ describe('the plan of an installation', () => {
       ) ?? ''
     assert.match(dropInWith('/var/tmp/diseq'), /^PrivateTmp=no$/m)
     assert.doesNotMatch(dropInWith('/var/copy'), /PrivateTmp/)
-  })
-
-  it('reports the lines that an operator may have deleted, and never starts to remove snapshots', () => {
-    const unit = shipped['systemd/diseq.service']?.replace('ProtectHome=yes\n', '').replace('=65536', '=9')
-    assert.match(plan(withFiles({ [nodeUnit]: unit ?? '' })).notes.join(), /service gains ProtectHome=yes\. /)
-    assert.doesNotMatch([plan(), plan(after(plan()))].flatMap(({ notes }) => notes).join(), /gains/)
-
-    const store = `ExecStart=/usr/bin/env restic backup --ignore-ctime --tag diseq \${BACKUP_DIR} /etc/diseq`
-    const forget =
-      'ExecStart=/usr/bin/env restic forget --tag diseq --keep-last 3 --keep-daily 7 --keep-weekly 4 --prune'
-    const variablesAfter = (...lines: string[]) =>
-      filesOf(plan(withFiles({ [backupUnit]: ['[Service]', ...lines].join('\n') }), { repository })).get(
-        layout.backupVariables,
-      ) ?? ''
-    assert.match(variablesAfter(store), /^BACKUP_FORGET=off$/m)
-    assert.doesNotMatch(variablesAfter(store, forget), /FORGET/)
   })
 
   it('leaves a node alone that a container runs, also when it is repeated without the flag', () => {
