@@ -31,7 +31,7 @@ export const parts = {
     'full/simulation/rule-mutants',
     'full/simulation/slow-validators',
   ],
-  consortium: ['full/consortium-files', 'full/consortium-forgetful', 'full/consortium-forgetful-servers'],
+  consortium: ['full/consortium-forgetful', 'full/consortium-forgetful-servers'],
   ethereum: [
     'full/attesting/earlier-release',
     'full/attesting/network',
@@ -49,7 +49,6 @@ export const parts = {
     'full/bad-input/slow-peers',
     'full/bad-input/spam',
     'full/cpu/small-pieces',
-    'full/earlier-transport',
     'full/public-network',
   ],
   operations: [

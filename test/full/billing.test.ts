@@ -9,7 +9,7 @@ import { bearerOf, closed, tokenOf, tokensOf } from '../support/accounts.ts'
 import { commandFile } from '../support/command.ts'
 import { diseq } from '../support/operators.ts'
 import { TestNetwork } from '../support/processes.ts'
-import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
 import { lacksPython, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
@@ -26,15 +26,12 @@ const totalOf = (sizes: readonly number[]) => ({
   bytes: sizes.reduce((sum, size) => sum + size, 0),
 })
 
-/** The last release that keeps no totals. */
-const earlier = upgradableReleases['0.3.0']
-
 test('after an upgrade, a kill, retries and fanout, every node gives the bill that the customer computes', {
-  skip: (isCommitMissing(earlier) && 'the history lacks release 0.3.0') || lacksPython(),
+  skip: (isCommitMissing(lastRelease) && 'the history lacks the last release') || lacksPython(),
 }, async (t) => {
   const network = await TestNetwork.make(t, { powers: [1, 1] })
   const [upgraded, killed] = [network.node(0), network.node(1)]
-  upgraded.program = join(unpackRelease(earlier), 'src', 'cli', 'main.ts')
+  upgraded.program = join(unpackRelease(lastRelease), 'src', 'cli', 'main.ts')
   await network.start()
   const nodes = network.nodes.map(({ url }) => ({ url, token: tokenOf('acme') }))
   const client = new Client({ nodes, fanout: 2 })

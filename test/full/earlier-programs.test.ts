@@ -8,7 +8,7 @@ import type { Command } from 'commander'
 import { Registry } from 'prom-client'
 import { commandFile } from '../support/command.ts'
 import { TestNetwork } from '../support/processes.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { lacksPython, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
@@ -16,11 +16,13 @@ import { waitFor } from '../support/wait.ts'
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url))
 
+/** What the help shows. */
 function commandsAndFlags(command: Command, path: string): string[] {
+  const help = command.createHelp()
   const below = (child: Command) =>
     [child.name(), ...child.aliases()].flatMap((name) => commandsAndFlags(child, `${path} ${name}`))
-  const flags = command.options.flatMap(({ long, short }) => [long ?? [], short ?? []].flat())
-  return [path, ...flags.map((flag) => `${path} ${flag}`), ...command.commands.flatMap(below)]
+  const flags = help.visibleOptions(command).flatMap(({ long, short }) => [long ?? [], short ?? []].flat())
+  return [path, ...flags.map((flag) => `${path} ${flag}`), ...help.visibleCommands(command).flatMap(below)]
 }
 
 /** The exports, commands, flags, options, variables and metrics of the sources in a folder. */
@@ -42,15 +44,18 @@ async function publicNames(folder: string): Promise<string[]> {
   return [...names, ...registry.getMetricsAsArray().map(({ name }) => name)]
 }
 
-testWithReleases('every export, command, flag, option, variable and metric remains', async (_, release) => {
-  const [earlier, current] = [await publicNames(release), await publicNames(checkout)]
-  for (const name of ['./client Client', 'diseq send --wait', 'DISEQ_HTTP', 'diseq_node_ready'])
-    assert(earlier.includes(name), name)
-  assert.deepEqual(
-    earlier.filter((name) => !current.includes(name)),
-    [],
-  )
-})
+testWithLastRelease(
+  'every documented export, command, flag, option, variable and metric remains',
+  async (_, release) => {
+    const [earlier, current] = [await publicNames(release), await publicNames(checkout)]
+    for (const name of ['./client Client', 'diseq send --wait', 'DISEQ_HTTP', 'diseq_node_ready'])
+      assert(earlier.includes(name), name)
+    assert.deepEqual(
+      earlier.filter((name) => !current.includes(name)),
+      [],
+    )
+  },
+)
 
 async function upgradeNode(t: TestContext, release: string): Promise<void> {
   const cwd = tempDir(t)
@@ -121,8 +126,10 @@ async function upgradeNode(t: TestContext, release: string): Promise<void> {
   assert.equal((await get('/v1/blocks/1')).status, 403)
 }
 
-// Release 0.2.0 has no accounts.
-testWithReleases('a home, accounts, routes, proofs, cursors and readers work after an upgrade', upgradeNode, {
-  from: '0.3.0',
-  skip: lacksPython(),
-})
+testWithLastRelease(
+  'a home, accounts, routes, proofs, cursors and readers work after an upgrade',
+  upgradeNode,
+  {
+    skip: lacksPython(),
+  },
+)

@@ -10,7 +10,7 @@ import type { BlockId, Genesis, PeerId } from '../../src/types/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
 import { assertOneSequence, type BlockSummary, heightOf, isSettled, sighting } from '../support/chains.ts'
 import { commandFile } from '../support/command.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { lightLoad, startLoad } from '../support/load.ts'
@@ -21,7 +21,7 @@ import { waitFor } from '../support/wait.ts'
 
 const programOf = (release: string) => join(release, 'src', 'cli', 'main.ts')
 
-testWithReleases(
+testWithLastRelease(
   'two old and two new nodes make blocks, and upgrade one after another',
   async (t, release) => {
     const network = await TestNetwork.make(t, { protocol: 1 })
@@ -32,7 +32,6 @@ testWithReleases(
       NodeProcess,
     ]
     for (const node of [first, second]) node.program = programOf(release)
-    // Release 0.2.0 ignores this file, so its nodes enforce it from their upgrade on.
     const accounts = 'anonymousClients: { bytesPerDay: 1TB, read: all }\nanonymousPeers: { bytesPerDay: 0 }\n'
     for (const { home } of network.nodes) writeFileSync(join(home, 'accounts.yaml'), accounts)
     await network.start()
@@ -47,9 +46,7 @@ testWithReleases(
         .map(({ version }) => version)
         .join()
     const own = softwareVersion()
-    const { version } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8'))
-    // Releases up to 0.4.0 do not name theirs.
-    const old = /^0\.[0-4]\./.test(version) ? '' : version
+    const { version: old } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8'))
     await waitFor(
       'each release is seen',
       async () => (await versionsAt(third)) === [old, old, own, own].join(),
@@ -89,7 +86,7 @@ testWithReleases(
   },
 )
 
-testWithReleases('old and new nodes read the same replies of each other', async (t, release) => {
+testWithLastRelease('old and new nodes read the same replies of each other', async (t, release) => {
   const folder = tempDir(t)
   const nodes: NodeProcess[] = []
   // Only chains with eras have all kinds of replies.

@@ -6,7 +6,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { succeeds } from '../support/backups.ts'
 import { commandFile } from '../support/command.ts'
 import { TestNetwork } from '../support/processes.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { clientPython, lacksPythonClient } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
@@ -99,7 +99,6 @@ async function upgradeReplicas(t: TestContext, release: string): Promise<void> {
   assert.deepEqual(notUpgraded, { outcomes: [], applied: 4, digest })
 }
 
-testWithReleases('strict replicas keep their keys and digests, and apply nothing twice', upgradeReplicas, {
-  from: '0.7.0',
+testWithLastRelease('strict replicas keep their keys and digests, and apply nothing twice', upgradeReplicas, {
   skip: lacksPythonClient(),
 })

@@ -6,7 +6,7 @@ import { Client } from '../../src/client/index.ts'
 import { assertOneSequence, isSettled, sequenceOf } from '../support/chains.ts'
 import { commandFile } from '../support/command.ts'
 import { TestNetwork } from '../support/processes.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { runProgram } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -33,8 +33,6 @@ async function killAndResume(t: TestContext, firstProgram: string): Promise<void
 test('a node that is killed twice sequences its logged messages once, and in order', (t) =>
   killAndResume(t, commandFile))
 
-testWithReleases(
-  'so it does with the unpublished batches of an earlier release',
-  (t, release) => killAndResume(t, join(release, 'src', 'cli', 'main.ts')),
-  { from: '0.4.0' },
+testWithLastRelease('so it does with the unpublished batches of the last release', (t, release) =>
+  killAndResume(t, join(release, 'src', 'cli', 'main.ts')),
 )

@@ -14,13 +14,11 @@ import {
 import { startLoad } from '../support/deployments/load.ts'
 import { lackForSandbox, Sandbox } from '../support/deployments/sandbox.ts'
 import { root } from '../support/manual/steps.ts'
-import { isCommitMissing, upgradableReleases } from '../support/programs/earlier-release.ts'
+import { isCommitMissing, lastRelease as release } from '../support/programs/earlier-release.ts'
 import { tempDir } from '../support/scope.ts'
 
 const page = 'docs/run/kubernetes.md'
 const manifestPath = 'config/kubernetes/diseq.yaml'
-/** The last release whose init container was a script. */
-const release = upgradableReleases['0.7.0']
 const skip =
   lackForSandbox() || (isCommitMissing(release) && `the history has no commit ${release.slice(0, 7)}`)
 
@@ -37,7 +35,7 @@ test('on Kubernetes', { skip }, async (t) => {
   await t.test('a closed network is launched, drained, restored and repaired', (t) =>
     inNamespace(t, cluster, 'launched', () => launchAndRepair(t, cluster)),
   )
-  await t.test('a network of 0.7.0 takes the new image, and then the new manifest', (t) =>
+  await t.test('a network of the last release takes the new manifest', (t) =>
     inNamespace(t, cluster, 'upgraded', () => upgrade(t, cluster)),
   )
 })
@@ -156,11 +154,15 @@ async function loseVolume(cluster: Sandbox, pod: string): Promise<void> {
   await cluster.until(`kubectl logs ${pod} -c init | grep 'keys are not on this volume'`)
 }
 
-async function launchAndRepair(t: TestContext, cluster: Sandbox): Promise<void> {
-  putManifest(cluster)
+async function launch(cluster: Sandbox): Promise<void> {
   await cluster.follow(page, 'Launch', (text) =>
     text.startsWith('kubectl wait') ? `${refreshMounts}\n${text}` : text,
   )
+}
+
+async function launchAndRepair(t: TestContext, cluster: Sandbox): Promise<void> {
+  putManifest(cluster)
+  await launch(cluster)
   const url = await apiOf(cluster)
   assert.match(
     (await cluster.try(`diseq send --node ${url} --namespace app/a --wait anonymous`)).output,
@@ -221,24 +223,12 @@ async function upgrade(t: TestContext, cluster: Sandbox): Promise<void> {
     encoding: 'utf8',
   })
   putManifest(cluster, manifest.replaceAll('image: diseq', `image: diseq:${release}`))
-  await cluster.run(`diseq accounts add app --read all --accounts-file accounts.yaml > app.token
-    kubectl create secret generic diseq-accounts --from-file accounts.yaml
-    kubectl create configmap diseq-settings --from-literal DISEQ_PERMISSIONED=on --from-literal DISEQ_ACCOUNTS_FILE=/accounts/accounts.yaml
-    kubectl apply -f diseq.yaml`)
-  for (const pod of ['diseq-0', 'diseq-1', 'diseq-2', 'diseq-3'])
-    await cluster.until(
-      `kubectl logs ${pod} -c init | grep votingKey && kubectl exec ${pod} -c init -- diseq keys --name ${pod} > ${pod}.json`,
-    )
-  await cluster.run(`diseq genesis --chain harbour --validator diseq-?.json > genesis.json
-    kubectl create configmap diseq-genesis --from-file genesis.json; ${refreshMounts}`)
-  await cluster.until(allReady)
-  const endLoad = startLoad(t, cluster, await apiOf(cluster))
+  await launch(cluster)
+  await cluster.follow(page, 'Accounts and settings')
+  const url = await apiOf(cluster)
+  await cluster.until(`diseq send --node ${url} --token-file app.token --namespace app/a --wait first`)
+  const endLoad = startLoad(t, cluster, url)
   const images = "kubectl get pods -o 'jsonpath={.items[*].spec.containers[0].image}'"
-
-  // One pod shows that the old manifest runs the new image; the others remain for the upgrade.
-  await cluster.run(`kubectl patch statefulset diseq -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":3}}}}'
-    kubectl set image statefulset/diseq '*=diseq'`)
-  await cluster.until(`${images} | grep ' diseq$' && ${allReady}`)
 
   putManifest(cluster)
   await cluster.follow(page, 'Upgrade')

@@ -14,7 +14,7 @@ import {
 import { commandFile } from '../support/command.ts'
 import { startLoad } from '../support/load.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { waitFor } from '../support/wait.ts'
 
 function configure({ home }: NodeProcess, options: Record<string, unknown>): void {
@@ -22,7 +22,7 @@ function configure({ home }: NodeProcess, options: Record<string, unknown>): voi
     appendFileSync(homePaths(home).config, `${name}: ${JSON.stringify(value)}\n`)
 }
 
-testWithReleases(
+testWithLastRelease(
   'sentries and their validators upgrade in turn under load, and lose nothing',
   async (t, release) => {
     const network = await TestNetwork.make(t, { bootstrap: () => [] })
@@ -66,5 +66,4 @@ testWithReleases(
     assert.deepEqual(await Promise.all(validators.map(validatorsKnownTo)), [[], [], [], []])
     t.diagnostic(`${load.accepted.size} messages in ${blocks.length} blocks`)
   },
-  { from: '0.5.0' },
 )

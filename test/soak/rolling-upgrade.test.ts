@@ -15,11 +15,11 @@ import { commandFile } from '../support/command.ts'
 import { startLoad } from '../support/load.ts'
 import { Operators } from '../support/operators.ts'
 import { TestNetwork } from '../support/processes.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
+import { testWithLastRelease } from '../support/programs/earlier-release.ts'
 import { assertProven } from '../support/proven-chain.ts'
 import { waitFor } from '../support/wait.ts'
 
-testWithReleases(
+testWithLastRelease(
   'validators upgrade in turn under load, switch the protocol, and lose nothing',
   async (t, release) => {
     const network = await TestNetwork.make(t)

@@ -1,4 +1,4 @@
-// A server that release 0.8.0 has installed is upgraded under a real systemd. Errors are then planted in its backups and
+// A server that the last release has installed is upgraded under a real systemd. Errors are then planted in its backups and
 // settings, and each must raise the alarm or be refused.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../support/manual/steps.ts'
-import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
 import { tempDir } from '../support/scope.ts'
 import { readableFiles } from '../support/systemd/environment-files.ts'
 import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
@@ -20,8 +20,7 @@ import {
 } from '../support/systemd/story.ts'
 import { waitFor } from '../support/wait.ts'
 
-const commit = upgradableReleases['0.8.0']
-const skip = lacksServers() || (isCommitMissing(commit) && 'the history lacks release 0.8.0')
+const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
 const repository = '/srv/shared/backup.anna.example/diseq'
 const restic = `restic -r ${repository} -p /etc/diseq/backup.password --no-cache`
 const restore = `diseq service restore --home /var/lib/trial --restic-repository ${repository} \\
@@ -44,7 +43,7 @@ async function assertRecovery(server: SystemdServer): Promise<void> {
 }
 
 const chapters: Chapters = {
-  async 'the server upgrades, and the snapshot of 0.8.0 restores'(story, tarball) {
+  async 'the server upgrades, and the snapshot of the last release restores'(story, tarball) {
     const anna = story.server('anna')
     const [{ id }] = JSON.parse(await anna.type(`${restic} snapshots --json`))
     await anna.type(`cp ${tarball} .`)
@@ -181,13 +180,13 @@ const chapters: Chapters = {
   },
 }
 
-test('planted errors raise the alarm on a server upgraded from 0.8.0', {
+test('planted errors raise the alarm on a server upgraded from the last release', {
   skip,
   timeout: 3_600_000,
 }, async (t) => {
   const story = new Story(await Site.open(t, ['anna']))
   const release = join(tempDir(t), 'release')
-  execFileSync('cp', ['-a', unpackRelease(commit), release])
+  execFileSync('cp', ['-a', unpackRelease(lastRelease), release])
   const [oldTarball, tarball] = [await story.site.pack(release, 'old'), await story.site.pack(root, 'new')]
   mkdirSync(join(story.site.shared, 'backup.anna.example'))
   story.servers.set('anna', await story.site.boot('anna'))

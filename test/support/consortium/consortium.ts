@@ -1,15 +1,13 @@
 // Companies that follow the two pages for a consortium on hosts of their own, and what must hold after each event.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
 import { SerialQueue } from '../../../src/util/serial-queue.ts'
 import { Hosts } from '../manual/hosts.ts'
 import { Manual, retold } from '../manual/manual.ts'
-import { root, type Step, stepsIn, stepsOf } from '../manual/steps.ts'
+import { type Step, stepsOf } from '../manual/steps.ts'
 import type { TestScope } from '../scope.ts'
 import { type Child, spawn } from '../spawn.ts'
 import { waitFor } from '../wait.ts'
@@ -36,8 +34,6 @@ export class Consortium {
     tokens: [''],
     nodes: [] as Server[],
   }
-  /** The text of the page whose events they follow. */
-  page = readFileSync(join(root, eventsPage), 'utf8')
   /** The company whose second node runs. */
   secondOwner: string | undefined
   readonly #test: TestScope
@@ -107,7 +103,7 @@ export class Consortium {
     const rest = this.members.filter((name) => !Object.values(cast).includes(name))
     const capital = (name: string) => name.replace(/./, (first) => first.toUpperCase())
     const words = { cleo: 'REST', '12D3KooWDan': `12D3KooW${capital(cast.dan ?? '')}`, ...cast }
-    return stepsIn(this.page, eventsPage, heading).map((written) => {
+    return stepsOf(eventsPage, heading).map((written) => {
       const step = retold(written, { words })
       assert(step.kind === 'commands')
       const who = step.who
@@ -147,7 +143,7 @@ export class Consortium {
   }
 
   /** Every node takes a message and has the same chain, nothing is lost or doubled, and nobody else gets in. */
-  async assertWell({ hasMonitorTokens = true } = {}): Promise<void> {
+  async assertWell(): Promise<void> {
     const servers = [...this.servers.values()]
     const outsideHeights = () =>
       Promise.all(this.outside.nodes.map(async (node) => (await node.status()).finalHeight))
@@ -170,7 +166,7 @@ export class Consortium {
           return true
         throw new Error(JSON.stringify({ isReady, signing, warnings }))
       })
-      if (hasMonitorTokens) await assertMonitored(server)
+      await assertMonitored(server)
     }
     assert.deepEqual(await outsideHeights(), before, 'a former member still gets blocks')
   }
