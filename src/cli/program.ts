@@ -1,5 +1,6 @@
 // The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
+import { refuseHalfRestored } from '../home/backup/unfinished-restore.ts'
 import { softwareVersion } from '../node/version.ts'
 import { withoutAliases } from '../storage/identity.ts'
 import { type Context, defaultNode, hasDefaultNode } from './command.ts'
@@ -141,6 +142,10 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const named: unknown = command.getOptionValue('home')
     if (typeof named === 'string' && command.name() !== 'restore') refuseBackup(named)
+    // A pod's init container waits for the restore, and the service's commands check for themselves.
+    const handlesRestore =
+      command.name() === 'restore' || ['kubernetes', 'service'].includes(command.parent?.name() ?? '')
+    if (typeof named === 'string' && !handlesRestore) refuseHalfRestored(named)
     context.afterCommand = await restrictRootFor(command, terminal)
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string' && needsAccount(command))

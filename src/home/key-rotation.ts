@@ -4,7 +4,14 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { rulesOf } from '../codec/index.ts'
 import { publicKeyOf } from '../crypto/native/index.ts'
-import { LevelStore, lockRecord, newRecordOf, readServedSets, readSigningNumber } from '../storage/index.ts'
+import {
+  LevelStore,
+  lockRecord,
+  newRecordOf,
+  readRecord,
+  readServedSets,
+  readSigningNumber,
+} from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { Genesis, PeerId, PublicKey } from '../types/index.ts'
 import { loadConfig } from './config.ts'
@@ -31,6 +38,8 @@ interface Rotation {
 /** The voting key is last, so a rotation is complete once it is in place. */
 const seeds = ['nodeSeed', 'vrfSeed', 'votingSeed'] as const
 const nextFolder = 'next'
+/** Beside the waiting keys, if they may have signed in another copy of the home. */
+const distrustName = 'may-have-signed'
 
 /** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk.
  *  @throws HomeError if this home's keys cannot be rotated. */
@@ -50,6 +59,12 @@ export function nextKeysHome(home: string): string {
 export function waitingPeerId(home: string): PeerId | undefined {
   const next = join(homePaths(home).keys, nextFolder)
   return exists(homePaths(next).nodeSeed) ? peerIdOfHome(next) : undefined
+}
+
+/** Makes the waiting keys, if any, begin with a signing recovery. The present key's recovery may have ended by then. */
+export function distrustWaitingKeys(home: string): void {
+  const next = join(homePaths(home).keys, nextFolder)
+  if (exists(next)) replaceFileSync(join(next, distrustName), '')
 }
 
 /** Checks that a copy has the keys of one validator, although a rotation replaces them one at a time. Call it after copying
@@ -92,13 +107,17 @@ export async function finishRotation(
       requireDispensable(oldKey, { ...genesis, ...sets.at(-1)?.set })
       const number = database === undefined ? 0 : readSigningNumber(database)
       // Until the record is replaced, the node may have run and signed again.
-      if (!isRecordOf(votingKey, paths.signingRecord)) copyFiles(home, retired, ['signingRecord', ...seeds])
+      const hasOldRecord = !isRecordOf(votingKey, paths.signingRecord)
+      if (hasOldRecord) copyFiles(home, retired, ['signingRecord', ...seeds])
       await onRetired(peerIdOfHome(retired))
       // A thief of the old key may have signed a request, which would go on admitting its nodes here.
       rmSync(paths.incoming, { force: true })
       // From here until the voting key is replaced, a node refuses to start with another key's record.
-      const owner = { genesisHash: genesis.hash, faultModel: genesis.faultModel, votingKey }
-      replaceFileSync(paths.signingRecord, newRecordOf(owner, number), { mode: 0o600 })
+      const chain = { genesisHash: genesis.hash, faultModel: genesis.faultModel }
+      const mayHaveSigned =
+        exists(join(next, distrustName)) || isRecovering(retired, { ...chain, votingKey: oldKey })
+      const record = newRecordOf({ ...chain, votingKey }, number, mayHaveSigned ? Date.now() : undefined)
+      if (hasOldRecord || mayHaveSigned) replaceFileSync(paths.signingRecord, record, { mode: 0o600 })
       copyFiles(next, home, seeds)
     }
     rmSync(next, { recursive: true })
@@ -121,6 +140,14 @@ function requireDispensable(
     'contradiction',
     'the other validators are not a quorum, so the chain would halt without the old keys; start the node again, and see "With three validators" in docs/run/consortium.md',
   )
+}
+
+/** A record that cannot be decoded may have been recovering too. */
+function isRecovering(home: string, owner: Parameters<typeof readRecord>[0]): boolean {
+  const path = homePaths(home).signingRecord
+  if (!exists(path)) return false
+  const bytes = readFile(path)
+  return quietly(() => readRecord(owner, bytes).gap === undefined) !== true
 }
 
 function isRecordOf(votingKey: PublicKey, path: string): boolean {

@@ -14,9 +14,11 @@ import {
   StorageError,
 } from '../storage/index.ts'
 import { exists } from '../storage/whole-file.ts'
+import type { Genesis, PublicKey } from '../types/index.ts'
 import { readGenesisFile } from './genesis.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
+import { distrustWaitingKeys } from './key-rotation.ts'
 import { readVotingKeys } from './keys.ts'
 
 export interface OpenedRecord {
@@ -55,23 +57,7 @@ export async function withSigningRecord<T>(
         `${home}: not a validator of "${genesis.chainId}", so it has no signing record`,
       )
     unlock = await lockRecord(paths.signingRecord)
-    const file: RecordFile = new NodeRecordFile(paths.signingRecord)
-    const { hash: genesisHash, faultModel } = genesis
-    const options = { genesisHash, faultModel, votingKey, nowMs: Date.now }
-    const sign = () => {
-      throw new Error('nothing is signed here')
-    }
-    record = await SigningRecord.open({ ...options, file, sign }).catch((error: unknown) => {
-      if (!replacesDamaged || !isDamage(error)) throw error
-      // Keep the damaged file until it is replaced: a node with no record at all might sign immediately.
-      const asMissing: RecordFile = {
-        read: async () => undefined,
-        append: (bytes) => file.append(bytes),
-        replace: (bytes) => file.replace(bytes),
-        close: async () => file.close?.(),
-      }
-      return SigningRecord.open({ ...options, file: asMissing, sign })
-    })
+    record = await openRecord(home, { genesis, votingKey, replacesDamaged })
     const databaseNumber = database === undefined ? 0 : readSigningNumber(database)
     const problem = checkAgainstDatabase(record, databaseNumber)?.reason
     return await action({ record, databaseNumber, problem })
@@ -79,6 +65,45 @@ export async function withSigningRecord<T>(
     await giveBack(record, unlock)
     await database?.close()
   }
+}
+
+/** Opens a record that signs nothing. The caller holds its lock. @throws StorageError */
+export function openRecord(
+  home: string,
+  {
+    genesis,
+    votingKey,
+    replacesDamaged,
+  }: { genesis: Genesis; votingKey: PublicKey; replacesDamaged: boolean },
+): Promise<SigningRecord> {
+  const file: RecordFile = new NodeRecordFile(homePaths(home).signingRecord)
+  const { hash: genesisHash, faultModel } = genesis
+  const sign = () => {
+    throw new Error('nothing is signed here')
+  }
+  const options = { genesisHash, faultModel, votingKey, nowMs: Date.now, sign }
+  return SigningRecord.open({ ...options, file }).catch((error: unknown) => {
+    if (!replacesDamaged || !isDamage(error)) throw error
+    // Keep the damaged file until it is replaced: a node with no record at all might sign immediately.
+    const asMissing: RecordFile = {
+      read: async () => undefined,
+      append: (bytes) => file.append(bytes),
+      replace: (bytes) => file.replace(bytes),
+      close: async () => file.close?.(),
+    }
+    return SigningRecord.open({ ...options, file: asMissing })
+  })
+}
+
+/** Starts the signing recovery of a home that may be a copy. The keys of an unfinished rotation may have signed elsewhere
+ *  too, so they recover once they are in place. */
+export function startRecovery(
+  home: string,
+  { record, databaseNumber }: Omit<OpenedRecord, 'problem'>,
+  decision?: Parameters<SigningRecord['startRecovery']>[1],
+): Promise<void> {
+  distrustWaitingKeys(home)
+  return record.startRecovery(databaseNumber, decision)
 }
 
 function isDamage(error: unknown): boolean {

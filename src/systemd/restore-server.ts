@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { readAccountsFile } from '../home/accounts-file.ts'
 import { contentsName, isBackup, verifiedContents } from '../home/backup/contents.ts'
 import { type Restored, requireSameNode, requireVacant, restore } from '../home/backup/restore.ts'
+import { beginRestore } from '../home/backup/unfinished-restore.ts'
 import { accountsPathOf, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { quietly, restrictRoot } from '../home/root-access.ts'
@@ -80,8 +81,18 @@ export async function restoreServer(options: Options): Promise<Restored> {
   const staging = new StagingDirectory(home, '.download')
   // The restic of a killed restore may still be running, and must not write to the files of this one.
   const name = randomUUID()
+  let unmark: (() => Promise<void>) | undefined
   try {
-    return await staging.fill((path) => restoreSnapshot(repository, saved, join(path, name), options))
+    // Before the download, during which a reboot would start the node without its database.
+    unmark = beginRestore(home)
+    return await staging.fill(async (path) => {
+      const directory = await downloadBackup(repository, saved, join(path, name), options)
+      unmark = undefined
+      return restoreDownload(directory, saved, options)
+    })
+  } catch (error) {
+    await unmark?.()
+    throw error
   } finally {
     await staging.remove().finally(release)
   }
@@ -124,14 +135,13 @@ async function readSettings(
   return { id: snapshot.id, backup: storedPathOf(directory), settings }
 }
 
-async function restoreSnapshot(
+/** @returns the backup's directory. */
+async function downloadBackup(
   repository: Repository,
-  saved: Saved,
+  { id, backup }: Saved,
   download: string,
-  options: Options,
-): Promise<Restored> {
-  const { system, home, note, onProgress } = options
-  const { id, backup } = saved
+  { system, home, note }: Options,
+): Promise<string> {
   mkdirSync(download)
   await downloadPaths(repository, id, [backup], forChildProcess(download))
   const directory = join(download, backup)
@@ -142,6 +152,11 @@ async function restoreSnapshot(
   if (contents.source?.owner.name === serviceUser)
     for (const step of userSteps(await accountOf(system, serviceUser), home))
       await takeStep(step, system, note)
+  return directory
+}
+
+async function restoreDownload(directory: string, saved: Saved, options: Options): Promise<Restored> {
+  const { system, home, note, onProgress } = options
   // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
   const hasSettings = restoreSettings(saved, options)
   const variables = hasSettings ? surveyInstalled(system).variables : {}

@@ -209,7 +209,7 @@ export class Faults {
     if (problem !== undefined) {
       // Messages that the node accepted meanwhile are lost too.
       await this.#waiveMessagesOf(node)
-      // As docs/run/backup.md says: delete the database, keep the signing record.
+      // As docs/run/restore.md says: delete the database, keep the signing record.
       rmSync(database, { recursive: true })
     }
     watch.poll()

@@ -11,9 +11,6 @@ interface Options extends CommonOptions {
   readonly home: string
 }
 
-const keptRecordWarning =
-  'The home keeps its signing record. If this key has run elsewhere since, run "diseq signing resume" before the start, or it may double-sign.'
-
 export function addRestoreCommand(program: Command, { terminal }: Context): void {
   newCommand(program, 'restore', 'restore a home from a backup, ready to start')
     .argument('<dir>', 'a directory that "diseq backup" wrote', folder)
@@ -26,7 +23,6 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
       if (json) {
         const result = { home, directory, time, database, isRecovering, hasNewKeys, kept, revived }
         terminal.print(JSON.stringify({ ...result, missingAccountsFile: restored.missingAccountsFile }))
-        if (restored.isRecordKept) terminal.note(keptRecordWarning)
         return
       }
       const chain = database ? `with the chain up to block ${database.height}` : 'without a database'
@@ -43,7 +39,7 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
 
 export function* notesOn(
   home: string,
-  { contents, owner, isRecovering, isRecordKept, hasNewKeys, kept, missingAccountsFile }: Restored,
+  { contents, owner, isRecovering, hasNewKeys, kept, missingAccountsFile }: Restored,
 ): Generator<string> {
   if (owner !== undefined) yield `The home belongs to user ${owner.name ?? owner.uid}.`
   if (kept.length > 0) yield `Kept instead of the backup's: ${kept.join(', ')}.`
@@ -55,7 +51,6 @@ export function* notesOn(
     yield `The node will trust this backup's chain. Compare the genesis hash, ${contents.genesis}, and a recent block's id with another operator's.`
   else
     yield `Make sure that the original ${program} can never start again. Revoke again any token or peer that you have revoked since the backup.`
-  if (isRecordKept) yield keptRecordWarning
   if (isRecovering)
     yield `A validator resumes signing once its peers have reported its previous signatures. Start the ${program}, and check with "diseq status".`
 }

@@ -4,6 +4,7 @@ import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseTokenFile } from '../../client/core/token-file.ts'
 import { lastBackupPath } from '../../home/backup/last-backup.ts'
+import { refuseHalfRestored } from '../../home/backup/unfinished-restore.ts'
 import { isThere, plainValue, readTextFile } from '../../home/text.ts'
 import {
   describeStep,
@@ -158,6 +159,7 @@ async function install(options: InstallOptions, context: Context, system: System
   const installed = surveyInstalled(system)
   const named = homeOf(options, installed)
   refuseBackup(named)
+  refuseHalfRestored(named)
   requireHome(named, '; run "diseq init" or "diseq service restore" first')
   // The unit's sandbox and its mount dependencies need the real path.
   const home = realpathSync(named)

@@ -2,6 +2,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
+import { endRestore, isHalfRestored } from '../../home/backup/unfinished-restore.ts'
 import { loadSettings, reloadSettings, type Settings } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import { exposedKeyFiles } from '../../home/keys.ts'
@@ -37,6 +38,8 @@ async function runNode(options: Options, context: Context): Promise<void> {
     home,
     `; create one with "diseq init --home ${shellWord(home)} --genesis FILE", or if this node has run before, mount its disk or restore its keys from a backup`,
   )
+  // A restore that was killed after its last rename has left its marker.
+  if (existsSync(homePaths(home).restoring) && !isHalfRestored(home)) await endRestore(home)
   // A thread loads its own code, which it cannot if the home's owner may not read the program.
   const flags = { ...flagsGiven(options), ...(!canReadProgram() && { trieThread: 'never' }) }
   let settings = loadSettings({ home, flags, env: terminal.env })

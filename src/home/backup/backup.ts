@@ -41,6 +41,7 @@ import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable
 import { keptRemedy, requireNoLostFiles } from './lost-files.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
+import { refuseHalfRestored } from './unfinished-restore.ts'
 
 interface BackupOptions {
   readonly home: string
@@ -69,6 +70,7 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
     genesis: genesis.hash,
     ...(hasKeys && { source: { home: realPathOf(home), owner: ownerOf(home) } }),
   }
+  refuseHalfRestored(home)
   await finishExchange(directory)
   requireReplaceable(directory, home, origin)
   requireWhole(options)
@@ -88,6 +90,8 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
         options.onWarning(`The backup has no current checkpoint: ${error.message}.`)
       })
     if (!hasKeys) await writePublicFiles(home, settings.config, draft)
+    // A restore may have begun since the first check.
+    refuseHalfRestored(home)
     const files = await hashFiles(draft)
     const chain = { ...(database && { database }), ...(blockAges.length > 0 && { blockAges }) }
     return { type: backupType, time, ...origin, ...chain, ...secrets, files }

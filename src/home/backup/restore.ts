@@ -1,18 +1,11 @@
-// `diseq restore`: gives a home what it lacks from a backup. The home's own keys, settings and signing record stay.
+// `diseq restore`: gives a home what it lacks from a backup. The home's own keys and settings stay.
 //
-// An interrupted restore can be repeated, and never leaves a home that is unsafe to start: the signing record and the
-// guards come before the keys, and the database comes last, in one rename.
+// A restored key has no trusted signing record, so it always begins with a recovery. An interrupted restore can be
+// repeated: the home is marked until the last step, which renames the database into place.
 import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
-import {
-  Bookmark,
-  lockRecord,
-  NodeRecordFile,
-  eachName,
-  PeerFile,
-  SigningRecord,
-} from '../../storage/index.ts'
+import { Bookmark, eachName, lockRecord, PeerFile } from '../../storage/index.ts'
 import {
   asOwner,
   currentRestriction,
@@ -40,6 +33,7 @@ import { homePaths } from '../home-paths.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
 import { asUser, isInSettingsDirectory, quietly } from '../root-access.ts'
 import { inDirectory, StagingDirectory } from '../root-directories.ts'
+import { openRecord, startRecovery } from '../signing-file.ts'
 import { readFile, readTextFile } from '../text.ts'
 import {
   type Contents,
@@ -55,14 +49,13 @@ import { finishExchange } from './destination.ts'
 import { give, nextOwnerOf, type Owner } from './owner.ts'
 import { peersIn } from './public-files.ts'
 import { type Restoring, requireAllFiles, restoreDatabase } from './restore-database.ts'
+import { beginRestore, endRestore } from './unfinished-restore.ts'
 
 export interface Restored {
   readonly contents: Contents
   readonly owner: Owner | undefined
   /** Whether the node asks its peers what its key has signed before it signs. */
   readonly isRecovering: boolean
-  /** Whether the home had a signing record, which lacks whatever its key has signed elsewhere. */
-  readonly isRecordKept: boolean
   /** Whether neither the backup nor the home had keys, so that they were generated. */
   readonly hasNewKeys: boolean
   /** The home's files that differ from the backup's. */
@@ -102,8 +95,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
   if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(directory, home, contents)
-  const isRecordKept = !isUpdate && exists(homePaths(home).signingRecord)
-  const votingKey = isUpdate || isRecordKept ? undefined : keyToRecover(restoring)
+  const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
 
   if (!exists(home)) makeFolderSync(dirname(resolve(home)))
@@ -116,13 +108,16 @@ async function restoreFrom(options: Options): Promise<Restored> {
     },
   )
   const staging = new StagingDirectory(home, '.restoring')
+  let unmark: (() => Promise<void>) | undefined
   try {
+    if (!isUpdate) unmark = beginRestore(home)
     // A restore that was killed may have left a key in a temporary file.
     for (const name of fileNames) withRightsFor(join(home, name), removeDraftsOf)
     const databaseNumber =
       contents.database === undefined ? 0 : await staging.fill((path) => restoreDatabase(restoring, path))
-    if (votingKey !== undefined)
-      await asOwner(home, () => startRecovery(restoring, votingKey, databaseNumber))
+    if (votingKey !== undefined) await asOwner(home, () => recover(restoring, votingKey, databaseNumber))
+    // A failure from here on leaves the home half-restored.
+    unmark = undefined
     await updateContacts(restoring)
     if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
     const kept = isUpdate ? [] : await restoreFiles(restoring)
@@ -132,10 +127,12 @@ async function restoreFrom(options: Options): Promise<Restored> {
       'accounts.yaml' in contents.files ? accountsTarget(restoring).wanted : undefined
     giveHome(restoring)
     if (contents.database !== undefined) await syncDirectory(staging.renameToDatabase())
+    await endRestore(home)
     const isRecovering = votingKey !== undefined
-    return { contents, owner, isRecovering, isRecordKept, hasNewKeys, kept, isUpdate, missingAccountsFile }
+    return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
     await staging.remove()
+    await unmark?.()
     giveHome(restoring)
     throw error
   } finally {
@@ -204,26 +201,22 @@ function keyToRecover({ directory, home, contents, genesis }: Restoring): Public
   if ('keys/voting.seed' in contents.files) return votingKeyOf(directory)
   if (!exists(paths.votingSeed)) return undefined
   const key = votingKeyOf(home)
+  if (exists(paths.signingRecord)) return key
   const { validators } = checkpointIn(homePaths(directory))?.set ?? genesis
   return validators.some(({ votingKey }) => votingKey === key) ? key : undefined
 }
 
-async function startRecovery(
+async function recover(
   { home, genesis }: Restoring,
   votingKey: PublicKey,
   databaseNumber: number,
 ): Promise<void> {
-  const record = await SigningRecord.open({
-    file: new NodeRecordFile(homePaths(home).signingRecord),
-    genesisHash: genesis.hash,
-    faultModel: genesis.faultModel,
-    votingKey,
-    nowMs: Date.now,
-    sign: () => {
-      throw new Error('nothing is signed here')
-    },
-  })
-  await record.startRecovery(databaseNumber).finally(() => record.close())
+  const record = await openRecord(home, { genesis, votingKey, replacesDamaged: true })
+  try {
+    await startRecovery(home, { record, databaseNumber })
+  } finally {
+    await record.close()
+  }
 }
 
 /** @returns the files that were kept although the backup's differ. */
@@ -293,8 +286,10 @@ async function restoreBlockAges({ home, contents, owner }: Restoring): Promise<v
 /** Updates what a node needs to find the current validators: its checkpoint and its peers. */
 async function updateContacts({ directory, home, contents }: Restoring): Promise<void> {
   const [from, to] = [homePaths(directory), homePaths(home)]
+  // An interrupted restore may have left a checkpoint, but no genesis file.
+  const present = checkpointIn({ ...to, genesis: from.genesis })
+  const isNewer = (checkpointIn(from)?.height ?? 0) > (present?.height ?? 0)
   // With a database, the home's checkpoint stays, so that the node verifies the database against it.
-  const isNewer = (checkpointIn(from)?.height ?? 0) > (checkpointIn(to)?.height ?? 0)
   if (isNewer && contents.database === undefined)
     withRightsFor(to.checkpoint, (own) => replaceFileSync(own, readFile(from.checkpoint)))
   const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)

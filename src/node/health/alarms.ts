@@ -66,7 +66,7 @@ export const remedies = {
 
 /** The remedy for a validator that lacks blocks which no peer has. The usual advice, to wait, would never help. */
 export const findBlocks =
-  'start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md'
+  'start a node that has the chain, or see "No other node has the blocks" in docs/run/restore.md'
 
 const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
   'catching-up': 'DiseqNodeBehind',

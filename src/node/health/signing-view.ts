@@ -249,7 +249,7 @@ function recoveryStatusOf(
 function laterBlockOf({ bestKnownHeight, head, recovery }: SigningSources['replica']): string | undefined {
   const { height } = head.state
   if (bestKnownHeight > height)
-    return `block ${bestKnownHeight} is final, but its database ends at block ${height}; it must catch up first. If it cannot, see "Start from another node's database" in docs/run/backup.md`
+    return `block ${bestKnownHeight} is final, but its database ends at block ${height}; it must catch up first. If it cannot, see "Start from another node's database" in docs/run/restore.md`
   const claimed = recovery?.unprovenHeight
   if (claimed === undefined) return undefined
   return `a peer claims to have block ${claimed}, and it is waiting for the proof; check again in two minutes`

@@ -78,7 +78,7 @@ export class Stranding {
     const skip = this.#isErasBehind
       ? 'set "history: eras" to skip to the latest era and give up older blocks; then restart this node'
       : this.#isNeeded
-        ? 'see "Start from another node\'s database" in docs/run/backup.md; the chain is halted until then'
+        ? 'see "Start from another node\'s database" in docs/run/restore.md; the chain is halted until then'
         : 'wait for the next era, to which a pruning node skips; restart this node after a change'
     return { isReady: false, code: 'catching-up', reason, remedy: `${connect}, or ${skip}` }
   }

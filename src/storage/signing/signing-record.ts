@@ -445,13 +445,15 @@ function newGap({ isDecided, unsignedFrom, isPostponed }: RecoveryDecision): Gap
   }
 }
 
-/** The file of a key that has never signed, for a database that has counted another key's signatures up to `number`. */
-export function newRecordOf(owner: RecordOwner, number: number): Uint8Array {
+/** The first record of a key, for a database that has counted another key's signatures up to `databaseNumber`.
+ *  @param gapAtMs the present time if the key may have signed elsewhere. The record then has a gap. */
+export function newRecordOf(owner: RecordOwner, databaseNumber: number, gapAtMs?: number): Uint8Array {
+  const number = gapAtMs === undefined ? databaseNumber : numberAfterGap(databaseNumber, gapAtMs)
   return encodeRecord(owner, {
     state: new SignedState(owner.faultModel),
     number,
     countedFrom: number,
-    gap: undefined,
+    gap: gapAtMs === undefined ? undefined : newGap(undecided),
     halted: undefined,
   })
 }
@@ -461,7 +463,7 @@ export function newRecordOf(owner: RecordOwner, number: number): Uint8Array {
 export function readRecord(
   owner: RecordOwner,
   file: Uint8Array,
-): Pick<RecordContent, 'number' | 'knownNumber'> & { readonly lines: readonly RecordedSignature[] } {
+): Pick<RecordContent, 'number' | 'knownNumber' | 'gap'> & { readonly lines: readonly RecordedSignature[] } {
   return decodeRecord(owner, file)
 }
 

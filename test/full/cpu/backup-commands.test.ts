@@ -25,7 +25,14 @@ import { checkpointIn } from '../../../src/home/checkpoint.ts'
 import { loadConfig, loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
-import { peerIdOfHome, publicKeysOf, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
+import {
+  peerIdOfHome,
+  publicKeysOf,
+  publicVotingKeysOf,
+  randomKeys,
+  sealKeys,
+  writeKeys,
+} from '../../../src/home/keys.ts'
 import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import { BlockAges } from '../../../src/replica/history/block-ages.ts'
 import {
@@ -34,6 +41,7 @@ import {
   ChainStore,
   LevelStore,
   lockRecord,
+  newRecordOf,
   PeerFile,
   Room,
   readSigningNumber,
@@ -418,22 +426,76 @@ describe('diseq restore', () => {
     assert.equal(await isRecovering(restored), true)
   })
 
-  it('keeps the settings and the record of a home that lost only its database, also behind a symlink', async (t) => {
+  it("trusts no signing record that it finds, and covers a rotation's waiting keys", async (t) => {
+    const { folder, home, backup, paths, chain, save } = await aHome(t)
+    const keyless = join(folder, 'keyless')
+    await save('--database')
+    await succeeds('backup', keyless, '--home', home, '--database', '--no-keys')
+    const { hash: genesisHash, faultModel } = chain.genesis
+    const intact = newRecordOf({ genesisHash, faultModel, ...publicVotingKeysOf(home) }, 77)
+    const next = join(paths.keys, 'next')
+    writeKeys(next, randomKeys())
+    for (const [directory, record] of [
+      [backup, intact],
+      [backup, 'damaged\n'],
+      [keyless, intact],
+    ] as const) {
+      rmSync(paths.database, { recursive: true })
+      writeFileSync(paths.signingRecord, record)
+      assert.match(await succeeds('restore', directory, '--home', home), /resumes signing once/)
+      assert.equal(await isRecovering(home), true)
+    }
+    assert.ok(existsSync(join(next, 'may-have-signed')))
+  })
+
+  it('leaves a home that is whole or refused after a crash at any rename, and completes it', async (t) => {
+    const { folder, backup, restored, save, restoring } = await aHome(t)
+    await save('--database')
+    const [crashes, rename] = [[] as string[], renameSync]
+    const mock = replaceFs(t, 'renameSync', (from: string, to: string) => {
+      rename(from, to)
+      const copy = join(folder, `crash${crashes.length}`)
+      cpSync(restored, copy, { recursive: true })
+      crashes.push(copy)
+    })
+    await succeeds(...restoring)
+    mock.restore()
+    syncBuiltinESMExports()
+    assert.equal(existsSync(homePaths(restored).restoring), false)
+    assert.match(await succeeds('check', '--home', crashes.pop() ?? ''), /OK: verified up to block 6/)
+    assert.ok(crashes.length > 5)
+    for (const home of crashes)
+      for (const command of [['start'], ['signer'], ['signing', 'resume'], ['backup', `${home}.backup`]])
+        await refuses(/its restore is unfinished/, ...command, '--home', home)
+    for (const home of [crashes[0] ?? '', crashes.at(-1) ?? '']) {
+      await succeeds('restore', backup, '--home', home)
+      assert.equal(await isRecovering(home), true)
+    }
+  })
+
+  it('keeps a home refused if it fails after its first file', async (t) => {
+    const { restored, save, restoring } = await aHome(t)
+    await save()
+    mkdirSync(restored)
+    writeFileSync(homePaths(restored).config, 'maxPeers: [')
+    await refuses(/config.yaml/, ...restoring)
+    await refuses(/its restore is unfinished/, 'start', '--home', restored)
+    rmSync(homePaths(restored).config)
+    await succeeds(...restoring)
+    assert.equal(await isRecovering(restored), true)
+  })
+
+  it('keeps the settings of a home that lost only its database, also behind a symlink', async (t) => {
     const { home, backup, paths, save } = await aHome(t)
     await save('--database')
     appendFileSync(paths.config, 'maxPeers: 7\n')
-    const record = readFileSync(paths.signingRecord)
     const target = join(distantDir(t), 'database')
     rmSync(paths.database, { recursive: true })
     symlinkSync(target, paths.database)
     await refuses(/mount its disk/, 'restore', backup, '--home', home)
     mkdirSync(target)
-    assert.match(
-      await succeeds('restore', backup, '--home', home),
-      /Kept .*config.yaml.*keeps its signing record.*diseq signing resume/s,
-    )
+    assert.match(await succeeds('restore', backup, '--home', home), /Kept .*config.yaml/)
     assert.equal(loadConfig({ home, env: {} }).maxPeers, 7)
-    assert.deepEqual(readFileSync(paths.signingRecord), record)
     assert.ok(lstatSync(paths.database).isSymbolicLink())
     assert.match(await save('--database'), /at block 6/)
   })

@@ -140,14 +140,6 @@ test('a copy of keys that have been replaced since is refused', async (t) => {
   assert.throws(() => requireWholeKeySet(backup, home), /being replaced/)
 })
 
-test('resuming warns that it does not cover the waiting keys of a rotation', async (t) => {
-  const { home } = aHome(t)
-  const resume = () => succeeds('signing', 'resume', '--home', home)
-  assert.doesNotMatch(await resume(), /Warning/)
-  writeKeys(nextKeysHome(home), randomKeys())
-  assert.match(await resume(), /does not cover the new keys/)
-})
-
 test('a backup has the keys and the date of its start, whatever happens while it copies the database', async (t) => {
   const { home, backup, paths } = aHome(t)
   const { chain } = await makeEraHome(join(home, 'other'), { eraBlocks: 100_000, height: 1 })

@@ -26,6 +26,25 @@ export default [
     killedBy: 'recovers the signatures of a validator whose keys came from elsewhere',
   },
   {
+    name: 'restore-trusts-old-record',
+    patch: {
+      file: 'home/backup/restore.ts',
+      from: 'votingKey = isUpdate ?',
+      to: 'votingKey = isUpdate || exists(homePaths(home).signingRecord) ?',
+    },
+    killedBy: 'trusts no signing record that it finds',
+  },
+  {
+    name: 'failed-restore-unmarks-home',
+    patch: { file: 'home/backup/restore.ts', from: 'unmark = undefined', to: '' },
+    killedBy: 'keeps a home refused if it fails after its first file',
+  },
+  {
+    name: 'rotation-skips-recovery',
+    patch: { file: 'home/signing-file.ts', from: 'distrustWaitingKeys(home)', to: '' },
+    killedBy: 'keys that waited in a copy of the home recover',
+  },
+  {
     name: 'restore-loses-block-ages',
     patch: { file: 'home/backup/restore.ts', from: 'contents.blockAges ?? [0, 0]', to: '[]' },
     killedBy: 'and counts the blocks as new if the backup has none',

@@ -4,7 +4,7 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'rotated-record-looks-stale',
-    patch: { file: 'home/key-rotation.ts', from: 'newRecordOf(owner, number)', to: 'newRecordOf(owner, 0)' },
+    patch: { file: 'home/key-rotation.ts', from: 'votingKey }, number,', to: 'votingKey }, 0,' },
     killedBy: 'rotated keys wait until --finish',
   },
   {

@@ -28,6 +28,8 @@ interface Life extends Setting {
 }
 
 const backup = 'docs/run/backup.md'
+const restore = 'docs/run/restore.md'
+const recovery = 'docs/run/signing-recovery.md'
 /** Lines that count or number the validators. */
 const counts = /\d validators|validator \d|^Quorum|^\d /
 const release = isCommitMissing(lastRelease) ? undefined : unpackRelease(lastRelease)
@@ -47,7 +49,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'a database is lost': async (life) => {
     await breakDisk(life)
-    await life.manual.follow(backup, 'A lost database', { words: { dan: life.unlucky } })
+    await life.manual.follow(restore, 'A lost database', { words: { dan: life.unlucky } })
   },
 
   'a disk is lost, and the validator comes back from its backup': async (life) => {
@@ -55,7 +57,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     await manual.follow(backup, 'A backup by hand', { words: { dan: unlucky } })
     await breakDisk(life)
     rmSync(manual.machine(unlucky).home, { recursive: true })
-    await manual.follow(backup, 'From a directory', { words: { dan: unlucky } })
+    await manual.follow(restore, 'From a directory', { words: { dan: unlucky } })
     await signAgain(life, unlucky)
   },
 
@@ -64,7 +66,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     const machine = manual.machine('anna')
     await machine.interrupt('SIGKILL')
     rmSync(join(machine.home, 'signing-record'))
-    await manual.follow(backup, 'A lost signing record', { words: { dan: 'anna' } })
+    await manual.follow(recovery, 'A lost signing record', { words: { dan: 'anna' } })
     await signAgain(life, 'anna')
   },
 
@@ -212,9 +214,9 @@ async function signAgain({ manual, clients, validators, isOneDown }: Life, dan: 
   if (validators === 1 || isOneDown) {
     const { finalHeight: last } = await statusOf(manual.machine(validators === 1 ? 'dora' : 'ben'))
     await clients.untilStatus(manual.machine(dan), ({ finalHeight }) => finalHeight >= last)
-    await manual.follow(backup, 'When nobody can tell what it signed', { words: { dan } })
+    await manual.follow(recovery, 'When nobody can tell what it signed', { words: { dan } })
   }
-  await manual.follow(backup, 'Wait until it signs', { words: { dan } })
+  await manual.follow(recovery, 'Wait until it signs', { words: { dan } })
 }
 
 async function move(manual: Manual, anna: string, to: string): Promise<void> {

@@ -50,7 +50,7 @@ export function stepsIn(whole: string, page: string, heading?: string): Step[] {
       const [name = '', ...numbers] = launch.split(' ')
       steps.push(...launchSteps(name, numbers.map(Number)))
     } else if (restore !== undefined) {
-      steps.push(...stepsOf('docs/run/backup.md', 'From the repository'))
+      steps.push(...stepsOf('docs/run/restore.md', 'From the repository'))
     } else if (language === 'sh') {
       steps.push({ kind: 'commands', place, who, text: own, output: [] })
     } else if (language === 'text' && last?.kind === 'commands') {

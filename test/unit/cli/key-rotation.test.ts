@@ -9,7 +9,7 @@ import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { nextKeysHome } from '../../../src/home/key-rotation.ts'
 import { publicKeysOf, readKeys } from '../../../src/home/keys.ts'
-import { withSigningRecord } from '../../../src/home/signing-file.ts'
+import { startRecovery, withSigningRecord } from '../../../src/home/signing-file.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -66,6 +66,38 @@ test('rotated keys wait until --finish, and may then sign beside the old databas
   await rotate('--finish')
   assert.equal(keysOf(home).vrfKey, third.vrfKey)
   assert.deepEqual(keysOf(retired), old)
+})
+
+test('keys that waited in a copy of the home recover, in any order of the steps', async (t) => {
+  const steps = {
+    resume: (home: string) => withSigningRecord(home, (opened) => startRecovery(home, opened)),
+    resumeAsEarlierReleases: (home: string) =>
+      withSigningRecord(home, ({ record }) => record.startRecovery(17)),
+    recover: (home: string) =>
+      withSigningRecord(home, ({ record }) =>
+        record.finishRecovery({ name: record.gap?.name ?? '', from: 1 }),
+      ),
+  }
+  for (const order of [['resume'], ['resume', 'recover'], ['resumeAsEarlierReleases']] as const) {
+    const { home, paths, rotate } = await aHome(t)
+    await rotate('--name', 'dan')
+    for (const step of order) await steps[step](home)
+    const [next, copy] = [nextKeysHome(home), `${home}-next`]
+    cpSync(next, copy, { recursive: true })
+    const { retired } = await rotate('--finish')
+    const isRecovering = () =>
+      withSigningRecord(
+        home,
+        async ({ record, problem }) => record.gap !== undefined && problem === undefined,
+      )
+    assert.equal(await isRecovering(), true, order.join())
+
+    // As if it had been killed before it replaced the last key.
+    cpSync(copy, next, { recursive: true })
+    cpSync(homePaths(retired).votingSeed, paths.votingSeed)
+    await rotate('--finish')
+    assert.equal(await isRecovering(), true, order.join())
+  }
 })
 
 test('a rotation waits for another command that is changing the configuration', async (t) => {

@@ -3,6 +3,7 @@
 import { chmodSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isHalfRestored } from '../../../home/backup/unfinished-restore.ts'
 import { isClosedChain } from '../../../home/closed.ts'
 import { loadConfig } from '../../../home/config.ts'
 import { readGenesisFile } from '../../../home/genesis.ts'
@@ -11,6 +12,7 @@ import { HomeError, homePaths, makeHome } from '../../../home/home.ts'
 import {
   exposedKeyFiles,
   hasKeys,
+  peerIdOfHome,
   publicKeysOf,
   randomKeys,
   readKeys,
@@ -18,8 +20,8 @@ import {
 } from '../../../home/keys.ts'
 import { quietly } from '../../../home/root-access.ts'
 import { readSentFile } from '../../../home/sent-json.ts'
-import { withSigningRecord } from '../../../home/signing-file.ts'
-import { isThere } from '../../../home/text.ts'
+import { startRecovery, withSigningRecord } from '../../../home/signing-file.ts'
+import { isThere, readTextFile } from '../../../home/text.ts'
 import { validatorRecordOf } from '../../../home/validator-record.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import type { Genesis } from '../../../types/index.ts'
@@ -28,13 +30,44 @@ import type { Terminal } from '../../terminal.ts'
 import { knownValidators, type Member, mountedCheckpoint, type Pod } from './pod.ts'
 
 const pollMs = 1_000
+const unfinishedRestore = 'Waiting for the restore to finish. Repeat it if it was interrupted.'
 
 /** Resolves when the home is safe to start. An interrupted call is completed by the next. @throws HomeError */
 export async function initPod(pod: Pod, terminal: Terminal): Promise<void> {
   const { home, accountsFile } = pod
-  if (!isThere(homePaths(home).genesis) || isThere(markerOf(pod))) await new PodSetUp(pod, terminal).run()
+  if (!isThere(homePaths(home).genesis) || isThere(markerOf(pod)) || isHalfRestored(home))
+    await new PodSetUp(pod, terminal).run()
+  await requireOwnVolume(pod, terminal.env)
   requireClosedAsMounted(pod)
   keepGuards(home, accountsFile !== undefined && isThere(accountsFile) ? resolve(accountsFile) : undefined)
+}
+
+/** A home records its pod and keys once they are checked, so that no start accepts a clone of another pod's volume, or
+ *  another validator's backup. @throws HomeError */
+async function requireOwnVolume(pod: Pod, env: Terminal['env']): Promise<void> {
+  const { home, name } = pod
+  const paths = homePaths(home)
+  const peerId = peerIdOfHome(home)
+  const [owner = name, checked] = isThere(paths.pod) ? readTextFile(paths.pod).trim().split(' ') : []
+  if (owner !== name)
+    throw new HomeError(
+      'wrong-keys',
+      `${home} belongs to the pod ${owner}, not ${name}; delete this pod's claim`,
+    )
+  if (checked === peerId) return
+  // The ConfigMap may have changed since the home was made.
+  const { validators } = await knownValidators(
+    { ...pod, genesis: paths.genesis },
+    readGenesisFile(paths.genesis),
+    env,
+  )
+  const held = validators.find((each) => each.peerId === peerId)
+  if (held !== undefined && held.name !== name) throw new HomeError('wrong-keys', foreignKeys(held, pod))
+  replaceFileSync(paths.pod, `${name} ${peerId}\n`)
+}
+
+function foreignKeys(held: Member, { name }: Pod): string {
+  return `This volume has the keys of ${held.name}, which would double-sign in the pod ${name}. Delete its claim, and restore the backup of ${name} if it is a validator.`
 }
 
 /** A home keeps its own genesis file, so correcting the ConfigMap closes nothing. @throws HomeError */
@@ -68,6 +101,7 @@ class PodSetUp {
 
   async run(): Promise<void> {
     const { home, name, genesis: file } = this.#pod
+    await this.#waitFor(() => this.#restoreObstacle())
     if (!isThere(file)) this.#offerRecord()
     await this.#waitFor(() => (isThere(file) ? undefined : `Waiting for the genesis file, ${file}.`))
     const genesis = readGenesisFile(file)
@@ -82,7 +116,7 @@ class PodSetUp {
     for (const path of exposedKeyFiles(home)) chmodSync(path, 0o600)
     if (!isThere(homePaths(home).genesis)) this.#makeHome(genesis)
     if (isRestored) {
-      await this.#waitFor(() => this.#startRecovery())
+      await this.#waitFor(() => this.#restoreObstacle() ?? this.#startRecovery())
       // The end of this process kills a "diseq restore" that has released its lock, but not yet reported success.
       await sleep(pollMs)
     }
@@ -101,6 +135,10 @@ class PodSetUp {
       if (text !== last) this.#terminal.note(text)
       last = text
     }
+  }
+
+  #restoreObstacle(): string | undefined {
+    return isHalfRestored(this.#pod.home) ? unfinishedRestore : undefined
   }
 
   /** A file, so that the operator need not race this process for the keys. */
@@ -131,8 +169,7 @@ class PodSetUp {
     const named = validators.find((each) => each.name === name)
     const held = validators.find((each) => this.#has(each))
     if (named !== undefined && held === named) return undefined
-    if (named !== undefined && held !== undefined)
-      return `This volume has the keys of ${held.name}, which would double-sign. Delete it, and restore the backup of ${name}.`
+    if (held !== undefined) return foreignKeys(held, this.#pod)
     if (this.#isLost && !isThere(marker)) return undefined
     if (named === undefined && !this.#isLost) return this.#followerObstacle(source)
     if (!this.#isLost) replaceFileSync(marker, '')
@@ -178,17 +215,12 @@ class PodSetUp {
   /** As `diseq signing resume`: the signing record was lost with the volume. */
   async #startRecovery(): Promise<string | undefined> {
     try {
-      await withSigningRecord(
-        this.#pod.home,
-        ({ record, databaseNumber }) => record.startRecovery(databaseNumber),
-        {
-          replacesDamaged: true,
-        },
-      )
+      const { home } = this.#pod
+      await withSigningRecord(home, (opened) => startRecovery(home, opened), { replacesDamaged: true })
       return undefined
     } catch (error) {
       if (errorCode(error) !== 'home-locked') throw error
-      return 'Waiting for the restore to finish.'
+      return unfinishedRestore
     }
   }
 }

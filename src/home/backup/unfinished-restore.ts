@@ -1,0 +1,43 @@
+// Marks a home while a restore writes to it, so that a half-restored home is neither started nor backed up.
+//
+// A restore requires a home without a database, and ends by renaming the backup's into place. That rename is its commit
+// point, so the marker means nothing in a home that has a database.
+import { existsSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { asOwner, withRightsFor } from '../../storage/identity.ts'
+import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import { HomeError } from '../home-error.ts'
+import { homePaths } from '../home-paths.ts'
+
+export function isHalfRestored(home: string): boolean {
+  const { restoring, database } = homePaths(home)
+  return existsSync(restoring) && !exists(join(database, 'CURRENT'))
+}
+
+/** @throws HomeError */
+export function refuseHalfRestored(home: string): void {
+  if (isHalfRestored(home))
+    throw new HomeError(
+      'contradiction',
+      `${home}: its restore is unfinished; wait for it, or repeat it if it was interrupted`,
+    )
+}
+
+/** Durable when it returns.
+ *  @returns a function that removes the marker unless an earlier restore left it. Call it if nothing was restored. */
+export function beginRestore(home: string): () => Promise<void> {
+  const { restoring } = homePaths(home)
+  if (exists(restoring)) return async () => {}
+  withRightsFor(restoring, (own) => replaceFileSync(own, ''))
+  return () => endRestore(home)
+}
+
+/** Removes the marker, if there is one. */
+export async function endRestore(home: string): Promise<void> {
+  const { restoring } = homePaths(home)
+  if (!exists(restoring)) return
+  await asOwner(restoring, (own) => {
+    rmSync(own, { force: true })
+    return syncDirectory(dirname(own))
+  })
+}
