@@ -18,6 +18,7 @@ import type { RateLimiter } from './rate-limit.ts'
 import type { LiveClients } from './stream/live.ts'
 import type { PendingReaders } from './stream/pending.ts'
 import type { StreamReaders } from './stream/readers.ts'
+import type { Tickets } from './tickets.ts'
 import type { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 
 declare module 'fastify' {
@@ -45,6 +46,7 @@ export interface ApiContext {
   /** Queue of NDJSON uploads waiting for mempool capacity. */
   readonly roomLine: WaitingLine
   readonly finality: FinalityWaiters
+  readonly tickets: Tickets
   readonly readers: StreamReaders
   readonly live: LiveClients
   readonly pending: PendingReaders

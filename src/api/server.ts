@@ -46,6 +46,7 @@ import { LiveClients } from './stream/live.ts'
 import { PendingReaders } from './stream/pending.ts'
 import { StreamReaders } from './stream/readers.ts'
 import { markStaleRoutes } from './staleness.ts'
+import { Tickets } from './tickets.ts'
 import { compileSchema } from './validator.ts'
 import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 import { refuseWildcards } from './wildcards.ts'
@@ -137,6 +138,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     ),
     roomLine: new WaitingLine(),
     finality: new FinalityWaiters(ports, options.maxWaitedMessages),
+    tickets: new Tickets(ports),
     readers: streamReaders(ports, options, readBudget),
     live: liveClients(ports, options),
     pending: new PendingReaders((listener) => ports.onPending(listener)),
@@ -187,6 +189,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     done()
   })
   app.addHook('onReady', async () => {
+    context.tickets.start()
     context.finality.start()
     context.readers.start()
   })
@@ -196,7 +199,10 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     context.readers.stop()
     context.live.stop()
   })
-  app.addHook('onClose', async () => context.finality.stop())
+  app.addHook('onClose', async () => {
+    context.finality.stop()
+    context.tickets.stop()
+  })
   registerRoutes(app, context)
   return new ApiServer(app, context)
 }

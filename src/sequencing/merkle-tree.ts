@@ -2,6 +2,7 @@
 // costs no hashing.
 import type { Sha256 } from '../codec/index.ts'
 import { endsStep, type Steps } from '../util/steps.ts'
+import { indexRange, proofLevels } from './merkle.ts'
 
 const nodeBytes = 32
 
@@ -40,15 +41,17 @@ export class MerkleTree {
 
   /** Equals `merkleRangePath` for leaves `index` to `index + count − 1`, which must exist. */
   path(index: number, count = 1): Uint8Array[] {
-    const path: Uint8Array[] = []
-    let [first, last] = [index, index + count - 1]
-    for (const level of this.#levels) {
-      if (first % 2 === 1) path.push(nodeAt(level, first - 1))
-      if (last % 2 === 0 && (last + 1) * nodeBytes < level.length) path.push(nodeAt(level, last + 1))
-      first >>>= 1
-      last >>>= 1
-    }
-    return path
+    return this.multiproof(indexRange(index, count))
+  }
+
+  /** The path that `verifyMerkleLeaves` needs for these leaves, which must exist and ascend strictly. */
+  multiproof(indexes: readonly number[]): Uint8Array[] {
+    const size = (this.#levels[0]?.length ?? 0) / nodeBytes
+    return [...proofLevels(indexes, size)].flatMap((nodes, depth) =>
+      nodes
+        .filter(({ isInPath }) => isInPath)
+        .map(({ index }) => nodeAt(this.#levels[depth] as Uint8Array, index)),
+    )
   }
 }
 

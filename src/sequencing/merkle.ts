@@ -49,47 +49,77 @@ export function merkleRangePath(
     throw new RangeError(`no ${count} leaves from ${index} among ${leaves.length}`)
   const path: Uint8Array[] = []
   let level = leaves.map((leaf) => hashLeaf(leaf, sha256))
-  let first = index
-  let last = index + count - 1
-  for (; level.length > 1; first >>>= 1, last >>>= 1) {
-    const left = first % 2 === 1 ? level[first - 1] : undefined
-    const right = last % 2 === 0 ? level[last + 1] : undefined
-    if (left !== undefined) path.push(left)
-    if (right !== undefined) path.push(right)
+  for (const nodes of proofLevels(indexRange(index, count), leaves.length)) {
+    for (const node of nodes) if (node.isInPath) path.push(level[node.index] as Uint8Array)
     level = levelAbove(level, sha256)
   }
   return path
 }
 
-/** Whether `leaves` are the consecutive leaves starting at `index` among the `size` leaves under `root`. As for a
- *  single leaf, `size` must come from a trusted source. Accepts any input and never throws. */
-export function verifyMerkleRange({
-  root,
-  leaves,
-  index,
-  size,
-  path,
-  sha256,
-}: {
+/** A node that the verifier of a multiproof hashes. It has computed those that are not in the path. */
+interface ProofNode {
+  readonly index: number
+  readonly isInPath: boolean
+}
+
+/** The shape of the multiproof for these ascending leaves: on each level below the root, bottom up, their ancestors and
+ *  those ancestors' siblings, from left to right. A last node that is a left child has no sibling. */
+export function* proofLevels(indexes: readonly number[], size: number): Generator<ProofNode[], void> {
+  let known = indexes
+  for (let last = size - 1; last > 0; last >>>= 1) {
+    const nodes: ProofNode[] = []
+    const above: number[] = []
+    for (const [at, index] of known.entries()) {
+      const isRight = index % 2 === 1
+      if (isRight && known[at - 1] !== index - 1) nodes.push({ index: index - 1, isInPath: true })
+      nodes.push({ index, isInPath: false })
+      if (!isRight && index < last && known[at + 1] !== index + 1)
+        nodes.push({ index: index + 1, isInPath: true })
+      if (above.at(-1) !== index >>> 1) above.push(index >>> 1)
+    }
+    yield nodes
+    known = above
+  }
+}
+
+export function indexRange(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at)
+}
+
+interface LeavesClaim {
   readonly root: Uint8Array
   readonly leaves: readonly Uint8Array[]
-  readonly index: number
   readonly size: number
   readonly path: readonly Uint8Array[]
   readonly sha256: Sha256
-}): boolean {
-  const isInRange = isU32(size) && isU32(index) && leaves.length >= 1 && index + leaves.length <= size
-  if (!isInRange || path.some((node) => node.length !== nodeSize)) return false
+}
+
+/** Whether `leaves` are the consecutive leaves starting at `index` among the `size` leaves under `root`. As for a
+ *  single leaf, `size` must come from a trusted source. Accepts any input and never throws. */
+export function verifyMerkleRange({ index, ...claim }: LeavesClaim & { readonly index: number }): boolean {
+  return isU32(index) && verifyMerkleLeaves({ ...claim, indexes: indexRange(index, claim.leaves.length) })
+}
+
+/** Verifies a multiproof: whether `leaves` are at these strictly ascending `indexes`. Otherwise like
+ *  `verifyMerkleRange`. */
+export function verifyMerkleLeaves({
+  root,
+  leaves,
+  indexes,
+  size,
+  path,
+  sha256,
+}: LeavesClaim & { readonly indexes: readonly number[] }): boolean {
+  const areInOrder = indexes.every((index, at) => isU32(index) && index < (indexes[at + 1] ?? size))
+  if (!isU32(size) || !areInOrder || leaves.length !== indexes.length) return false
+  if (path.some((node) => node.length !== nodeSize)) return false
   let level = leaves.map((leaf) => hashLeaf(leaf, sha256))
-  let first = index
   let used = 0
-  // One iteration per level, at most 32. A last node that is a left child has no sibling and moves up.
-  for (let last = size - 1; last > 0; last >>>= 1, first >>>= 1) {
-    const end = first + level.length - 1
-    const left = first % 2 === 1 ? path.slice(used, ++used) : []
-    const right = end % 2 === 0 && end < last ? path.slice(used, ++used) : []
+  for (const nodes of proofLevels(indexes, size)) {
+    let computed = 0
+    const hashes = nodes.map(({ isInPath }) => (isInPath ? path[used++] : level[computed++]) as Uint8Array)
     if (used > path.length) return false
-    level = levelAbove([...left, ...level, ...right], sha256)
+    level = levelAbove(hashes, sha256)
   }
   const [top] = level
   return used === path.length && top !== undefined && equalBytes(top, root)

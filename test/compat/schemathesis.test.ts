@@ -77,11 +77,11 @@ checks.positive_data_acceptance.expected-statuses = ["400"]
 
 # Longer waits for unknown messages and future blocks outlast the program's patience.
 [[operations]]
-include-path-regex = "^/v1/(messages/states|headers)$"
+include-path-regex = "^/v1/(messages/states|messages/proofs|headers)$"
 parameters = { "query.waitMs" = "50" }
 
 [[operations]]
-include-path-regex = "^/v1/messages/[^s]"
+include-path-regex = "^/v1/messages/[^sp]"
 parameters = { "path.id" = "${id}" }
 
 # No schema can say that a range does not end before it begins.

@@ -68,6 +68,7 @@ test('a confined customer can use its own namespaces, and sees nothing of others
     }
     const bodies: Record<string, unknown> = {
       '/v1/messages/states': { ids },
+      '/v1/messages/proofs': { ids },
       '/merkle_proof': [
         ...BigInt(`0x${dataKey(marker)}`)
           .toString(2)

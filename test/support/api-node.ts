@@ -123,6 +123,10 @@ export class FakeNode implements ApiPorts {
     return this.proofTexts.get(`message ${id}${withTrie ? ' with trie' : ''}`)
   }
 
+  async positionProofs(_positions: readonly MessagePosition[]): Promise<readonly object[]> {
+    return []
+  }
+
   async namespaceProof(namespace: string, range: { from: number; count: number }): Promise<ProofText> {
     return this.proofTexts.get(`namespace ${namespace} from ${range.from} count ${range.count}`)
   }
@@ -202,6 +206,15 @@ export class FakeNode implements ApiPorts {
 
   async messageStates(ids: readonly MessageId[]): Promise<readonly MessageState[]> {
     return ids.map((id) => this.#states.get(id) ?? { state: 'unknown' })
+  }
+
+  isPending(id: MessageId): boolean {
+    return this.#pending.has(id)
+  }
+
+  tip(): ReturnType<ApiPorts['tip']> {
+    const view = this.#blocks.at(-1) as BlockView
+    return { height: this.tipHeight(), blockId: view.kind === 'genesis' ? view.id : view.block.id }
   }
 
   onFinalBlock(listener: (event: FinalBlockEvent) => void): () => void {

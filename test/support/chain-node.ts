@@ -37,6 +37,14 @@ export class ChainNode extends FakeNode {
     return this.chain.builder.state.height
   }
 
+  override tip() {
+    return this.chain.builder.store.tip
+  }
+
+  override positionProofs(...[positions]: Parameters<FakeNode['positionProofs']>) {
+    return this.chain.maker.positions(positions)
+  }
+
   override genesisText(): string {
     return this.chain.genesisText
   }

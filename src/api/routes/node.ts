@@ -1,5 +1,5 @@
 // Read-only routes about the node: status, peers, pool, current height, evidence, genesis and limits.
-import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyContextConfig, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesToHex, encodeEvidence } from '../../codec/index.ts'
 import type { SignedPayload } from '../../types/index.ts'
 import { takeTurn } from '../budget/requests.ts'
@@ -26,14 +26,15 @@ export function registerNodeRoutes(scope: FastifyInstance, context: ApiContext):
   addConfig(scope, context)
 }
 
-function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
+function addStatus(scope: FastifyInstance, { ports, tickets }: ApiContext): void {
   addView(scope, {
     path: '/v1/status',
     operationId: 'getStatus',
     summary: "Get the node's identity and status",
     schema: ref('Status'),
     config: { shows: 'chain' },
-    read: ({ caller }) => {
+    read: ({ caller }, reply) => {
+      tickets.nameSettled(reply)
       const { messageCount, sizeBytes, maxBytes } = ports.pool({ limit: 0 })
       const readiness = ports.readiness()
       const why = readiness.isReady
@@ -215,7 +216,7 @@ function addView(
     readonly config?: FastifyContextConfig
     /** `large`: it can have thousands of entries, so it is read within the budget. */
     readonly size?: 'small' | 'large'
-    readonly read: (request: FastifyRequest) => object
+    readonly read: (request: FastifyRequest, reply: FastifyReply) => object
   },
 ): void {
   const { operationId, summary, config = {}, size = 'small' } = view
@@ -226,9 +227,9 @@ function addView(
     response: { ...plainProblems, 200: json(summary, view.schema) },
   }
   scope.get(view.path, { schema, config }, async (request, reply) => {
-    if (size === 'small') return sendJson(reply, JSON.stringify(view.read(request)))
+    if (size === 'small') return sendJson(reply, JSON.stringify(view.read(request, reply)))
     const pace = await takeTurn(reply, 'single')
-    return sendJson(reply, await jsonBytes(view.read(request), pace))
+    return sendJson(reply, await jsonBytes(view.read(request, reply), pace))
   })
 }
 

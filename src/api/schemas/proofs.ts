@@ -16,6 +16,14 @@ const path = listOf(hexHash, {
   description: 'A Merkle audit path (RFC 9162), from the leaf up.',
 })
 
+export const positionsProof = objectOf({
+  header: headerBytes,
+  finalization,
+  path: listOf(hexHash, {
+    description: "One Merkle multiproof for the requested messages in the header's block.",
+  }),
+})
+
 function typeOf(name: string): Schema {
   return { type: 'string', const: `diseq/1/${name}` }
 }

@@ -255,6 +255,7 @@ function proofPorts({
   ApiPorts,
   | 'setChain'
   | 'finalityProof'
+  | 'positionProofs'
   | 'namespaceProof'
   | 'spanProof'
   | 'selectionProof'
@@ -267,6 +268,7 @@ function proofPorts({
   return {
     setChain: async (after) => textOf(await proofs.sets(after)),
     finalityProof: (id, wanted, pace) => proofs.finality(id, wanted, pace),
+    positionProofs: (positions, pace) => proofs.positions(positions, pace),
     namespaceProof: (namespace, range, pace) => proofs.namespace(namespace, range, pace),
     selectionProof: (selection, range, pace) => proofs.selection(selection, range, namespaces, pace),
     spanProof: (namespace, range, pace) => proofs.spans(namespace, range, namespaces, pace),

@@ -25,6 +25,8 @@ type BlockPorts = Pick<
   | keyof UsagePort
   | 'messageStates'
   | 'onFinalBlock'
+  | 'isPending'
+  | 'tip'
   | 'tipHeight'
   | 'firstHeight'
   | 'bestKnownHeight'
@@ -62,6 +64,8 @@ export function blockPorts(options: BlockOptions): BlockPorts {
         ]
         listener({ height, messageIds, dropped })
       }),
+    isPending: (id) => replica.mempool.hasMessage(id),
+    tip: () => store.tip,
     tipHeight: () => replica.head.state.height,
     firstHeight: () => store.firstHeight,
     bestKnownHeight: () => replica.bestKnownHeight,
@@ -88,10 +92,11 @@ async function blockView(
 
 async function messageStates(options: BlockOptions, ids: readonly MessageId[]): Promise<MessageState[]> {
   const { store, replica } = options
-  const positions = await store.messagePositions(ids)
+  const searched = store.tip.height
+  const positions = await store.messagePositions(ids, searched)
   const { set, height } = replica.head.state
   const oldest = oldestThatCounts(set, height + 1)
-  return ids.map((id, at) => {
+  const states = ids.map((id, at): MessageState => {
     const position = positions[at]
     // With eras, deduplication is limited, so a message that became final long ago may be pending again.
     const isAgain = position !== undefined && position.height < oldest && replica.mempool.hasMessage(id)
@@ -99,5 +104,14 @@ async function messageStates(options: BlockOptions, ids: readonly MessageId[]): 
     if (replica.mempool.hasMessage(id)) return { state: 'pending' }
     const refusal = store.refusalOf(id)
     return refusal === undefined ? { state: 'unknown' } : { state: refusal.state, reason: refusal.reason }
+  })
+  if (store.tip.height === searched) return states
+  // A block that became final during the lookup has taken its messages out of the pool.
+  const missed = ids.filter((_, at) => states[at]?.state !== 'final' && states[at]?.state !== 'pending')
+  const later = missed.length === 0 ? [] : await store.messagePositions(missed, store.tip.height)
+  const found = new Map(missed.map((id, at) => [id, later[at]]))
+  return states.map((state, at) => {
+    const position = found.get(ids[at] as MessageId)
+    return position === undefined ? state : { state: 'final', ...position }
   })
 }

@@ -1,15 +1,34 @@
 // Caches what reads derive from final blocks, because many clients ask for the same blocks at about the same time.
-import type { Sha256 } from '../../codec/index.ts'
-import { blockTable, type LeafTable, leafOfRow, spanTable, tableOfLeaves } from '../../proofs/make.ts'
+import { hexToBytes, type Sha256 } from '../../codec/index.ts'
+import type { FinalHeaderJson } from '../../proofs/index.ts'
+import {
+  blockTable,
+  type FinalHeader,
+  finalHeaderJson,
+  type LeafTable,
+  leafOfRow,
+  spanTable,
+  tableOfLeaves,
+} from '../../proofs/make.ts'
 import type { FinalEvent, StoredSummaries } from '../../replica/index.ts'
+import { MerkleTree } from '../../sequencing/index.ts'
 import type { BlockContent, ChainStore } from '../../storage/index.ts'
-import type { Header, Height, SequencedMessage } from '../../types/index.ts'
+import type { Header, Height, MessageId, SequencedMessage } from '../../types/index.ts'
 import { brieflyMs, SharedCache } from '../../util/shared-cache.ts'
 import { type Pace, paced } from '../../util/steps.ts'
 import { messageBytes } from './proof-data.ts'
 
 /** A block's namespaces tree. */
 interface BlockTable extends LeafTable {
+  /** What making it costs, in bytes of data. */
+  readonly readBytes: number
+}
+
+/** What all proofs of positions in a block share. */
+interface Sequence {
+  readonly final: FinalHeaderJson
+  readonly tree: MerkleTree
+  readonly count: number
   /** What making it costs, in bytes of data. */
   readonly readBytes: number
 }
@@ -24,8 +43,8 @@ const blocksMaxBytes = 16 * 1024 * 1024
 const tablesMaxBytes = 8 * 1024 * 1024
 /** A block with more namespaces would evict many others, and its proof is expensive anyway. */
 const notedLeavesMax = 1_000
-/** Memory of a block or table, of a commitment's entry and of a leaf, apart from messages. */
-const fixedBytes = { whole: 4_096, entry: 150, leaf: 300 }
+/** Memory of a block or table, of a commitment's entry, of a leaf and of a message's id or hashes, apart from messages. */
+const fixedBytes = { whole: 4_096, entry: 150, leaf: 300, id: 100 }
 
 export class BlockCache {
   readonly #sources: Sources
@@ -36,14 +55,25 @@ export class BlockCache {
     tablesMaxBytes,
     (leaves) => fixedBytes.leaf * (1 + leaves.length),
   )
+  readonly #notedIds = new SharedCache<Height, readonly MessageId[]>(
+    tablesMaxBytes,
+    (ids) => fixedBytes.id * (1 + ids.length),
+    brieflyMs,
+  )
+  readonly #sequences = new SharedCache<Height, Sequence>(
+    tablesMaxBytes,
+    ({ count }) => fixedBytes.whole + fixedBytes.id * count,
+    brieflyMs,
+  )
 
   constructor(sources: Sources) {
     this.#sources = sources
   }
 
   /** Keeps the leaves that the execution of a block has computed. A proof that a namespace is absent from a recent block
-   *  then reads and hashes none of its messages. */
-  noteFinal({ height, leaves }: Pick<FinalEvent, 'height' | 'leaves'>): void {
+   *  then reads and hashes none of its messages, and neither does a proof of positions. */
+  noteFinal({ height, leaves, messageIds }: Pick<FinalEvent, 'height' | 'leaves' | 'messageIds'>): void {
+    if (messageIds.length > 0) this.#notedIds.keep(height, messageIds)
     if (leaves.length > 0 && leaves.length <= notedLeavesMax)
       this.#notedLeaves.keep(height, leaves.map(leafOfRow))
   }
@@ -71,6 +101,25 @@ export class BlockCache {
       if (spanLeaves === undefined || messages === undefined) return undefined
       const table = await paced(blockTable(messages, spanLeaves, sha256), pace)
       return { ...table, readBytes: bytesOfMessages(messages) }
+    })
+  }
+
+  /** Undefined if the block is not final yet or was pruned. */
+  sequence(
+    height: Height,
+    readHeader: () => Promise<FinalHeader | undefined>,
+    pace: Pace,
+  ): Promise<Sequence | undefined> {
+    return this.#sequences.of(height, async () => {
+      const header = await readHeader()
+      if (header === undefined) return undefined
+      const noted = this.#notedIds.known(height)
+      const messages = noted === undefined ? (await this.content(height, pace))?.messages : []
+      if (messages === undefined) return undefined
+      const ids = noted ?? messages.map(({ id }) => id)
+      const tree = await paced(MerkleTree.of(ids, hexToBytes, this.#sources.sha256), pace)
+      const readBytes = Math.max(messageBytes * ids.length, bytesOfMessages(messages))
+      return { final: finalHeaderJson(header), tree, count: ids.length, readBytes }
     })
   }
 

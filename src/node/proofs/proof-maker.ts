@@ -1,6 +1,6 @@
 // Builds proofs for third parties from the stored chain (docs/reference/proofs.md). `proofs` defines the formats; this file
 // loads the data and limits how much one request can read.
-import type { Sha256 } from '../../codec/index.ts'
+import { bytesToHex, type Sha256 } from '../../codec/index.ts'
 import type {
   FinalityProofJson,
   HeaderChainJson,
@@ -24,6 +24,7 @@ import {
   selectedLeaves,
   singleStepOf,
 } from '../../proofs/make.ts'
+import type { PositionsProofJson } from '../../proofs/positions.ts'
 import { type Selection, selectionOfName, textsOf } from '../../proofs/selection.ts'
 import { StoredSummaries, type SummaryStore } from '../../replica/index.ts'
 import type { Clock } from '../../replica/ports.ts'
@@ -81,6 +82,8 @@ const maxHeadersPerReply = 1_000
 /** A namespace proof ends with the block that exceeds this much reading. Every block that has namespaces must be read in
  *  full and may be megabytes in size. */
 const maxReadBytes = 8 * 1024 * 1024
+/** Maximum blocks in one reply with proofs of positions. */
+const maxPositionBlocks = 256
 /** Headers that are decoded in one step. */
 const headersPerStep = 50
 
@@ -115,6 +118,27 @@ export class ProofMaker {
     const proof = { block, messages, index, sha256 }
     const trie = withTrie ? await this.trie.inclusion(keyOf(message.data, sha256)) : undefined
     return paced(makeFinalityProof(trie === undefined ? proof : { ...proof, trie }), pace)
+  }
+
+  /** Proves these positions with one proof per block, in ascending order. Skips pruned blocks, and ends early with the
+   *  block that exceeds a limit. */
+  async positions(
+    positions: readonly { readonly height: Height; readonly index: number }[],
+    pace: Pace = unpaced,
+  ): Promise<PositionsProofJson[]> {
+    const proofs: PositionsProofJson[] = []
+    let leftBytes = maxReadBytes * pace.pageShare
+    const byHeight = [...Map.groupBy(positions, ({ height }) => height)].sort(([a], [b]) => a - b)
+    for (const [height, own] of byHeight) {
+      if (pace.isDue()) await pace.pause()
+      const sequence = await this.blocks.sequence(height, () => this.#header(height), pace)
+      if (sequence === undefined) continue
+      const indexes = [...new Set(own.map(({ index }) => index))].sort((a, b) => a - b)
+      proofs.push({ ...sequence.final, path: sequence.tree.multiproof(indexes).map(bytesToHex) })
+      leftBytes -= sequence.readBytes
+      if (leftBytes < 0 || proofs.length === maxPositionBlocks) break
+    }
+    return proofs
   }
 
   /** The first block for which there are namespace and span proofs. */

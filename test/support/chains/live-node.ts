@@ -12,9 +12,9 @@ export class LiveNode extends ChainNode {
     return () => this.listeners.delete(listener)
   }
 
-  /** The number of requests that wait for a block. The server has two listeners of its own. */
+  /** The number of requests that wait for a block. The server has three listeners of its own. */
   get heldCount(): number {
-    return Math.max(0, this.listeners.size - 2)
+    return Math.max(0, this.listeners.size - 3)
   }
 
   override async makeBlock(messages: readonly Message[] = []): Promise<void> {

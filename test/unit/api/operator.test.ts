@@ -41,7 +41,7 @@ test('a read-only token changes nothing and lists no accounts, even over loopbac
   const headers = { ...own, ...bearerOf('auditor') }
   const { paths } = (await get('/openapi.json', headers)).json()
   // These use POST only because their questions are too long for a URL.
-  const reads = ['/merkle_proof', '/v1/messages/states']
+  const reads = ['/merkle_proof', '/v1/messages/states', '/v1/messages/proofs']
   const writes = Object.keys(paths).filter((path) => 'post' in paths[path] && !reads.includes(path))
   assert.ok(writes.includes('/v1/operator/log-level') && writes.includes('/commit'))
   for (const path of writes)

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { merklePath, merkleRangePath, merkleRoot, verifyMerkleRange } from '../../../src/sequencing/index.ts'
+import {
+  MerkleTree,
+  merklePath,
+  merkleRangePath,
+  merkleRoot,
+  verifyMerkleLeaves,
+  verifyMerkleRange,
+} from '../../../src/sequencing/index.ts'
+import { atOnce } from '../../../src/util/steps.ts'
 import { fc } from '../../support/fast-check.ts'
 import { sha256 } from './builders.ts'
 
@@ -66,4 +74,19 @@ test('an impossible range is a wrong call when making a path, and refused when c
   assert(!verifyMerkleRange({ ...none, leaves, size: 2 }))
   assert(!verifyMerkleRange({ ...none, leaves, size: 2 ** 32 }))
   assert(verifyMerkleRange({ ...none, leaves }))
+})
+
+test('every set of leaves has a multiproof, which holds for no other set', () => {
+  for (let size = 1; size <= 7; size++) {
+    const all = Array.from({ length: size }, (_, at) => Uint8Array.of(at))
+    const tree = atOnce(MerkleTree.of(all, (leaf) => leaf, sha256))
+    const indexesOf = (mask: number) => [...all.keys()].filter((at) => (mask >> at) & 1)
+    for (let mask = 1; mask < 2 ** size; mask++) {
+      const indexes = indexesOf(mask)
+      const leaves = indexes.map((at) => Uint8Array.of(at))
+      const claim = { root: merkleRoot(all, sha256), leaves, size, path: tree.multiproof(indexes), sha256 }
+      for (let other = 0; other < 2 ** size; other++)
+        assert.equal(verifyMerkleLeaves({ ...claim, indexes: indexesOf(other) }), other === mask)
+    }
+  }
 })
