@@ -1,4 +1,4 @@
-"""Python's programs of `bench:application`. Messages have 200 random bytes. It also runs with release 0.4.0.
+"""Python's programs of `bench:application`. Messages have 200 random bytes.
 
 Without arguments it lists them. Otherwise it runs one, and prints a line of JSON where the measurement begins and ends.
 """

@@ -50,7 +50,6 @@ export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply:
   const known = paths.find(path)
   if (known === undefined || known.methods.has(request.method)) {
     if (!isOurs(path)) return reply.code(404).send()
-    // Clients of release 0.5.0 and earlier match the start of this text.
     return sendError(
       new ApiError('not-found', 'There is no such route; /openapi.json lists them.', {
         reasonCode: 'no-such-route',

@@ -25,7 +25,7 @@ export function addNetworkFlags(command: Command): void {
     .addOption(deltaOption())
     .option(
       '--protocol <n>',
-      `protocol version; 4 adds span proofs, and needs readers newer than 0.2.0 (default: ${defaultProtocol})`,
+      `protocol version; 4 adds span proofs (default: ${defaultProtocol})`,
       integerOption({ min: defaultProtocol, max: protocolNumber }),
     )
 }

@@ -61,7 +61,7 @@ export function genesisParameters(wanted: readonly ParameterSetting[]): Paramete
   const { protocol = defaultProtocol, eraBlocks = 0, ...limits } = resolveNames(wanted)
   if (protocol > protocolNumber || (protocol < protocolOfForest && protocol !== 1))
     throw contradiction(
-      `protocol: a network starts with version ${protocolOfForest} to ${protocolNumber}, or with 1 if it has nodes of release 0.1.0`,
+      `protocol: a network starts with version ${protocolOfForest} to ${protocolNumber}, or with 1`,
     )
   if (protocol === 1 && eraBlocks > 0)
     throw contradiction('eraBlocks: a network of protocol 1 can enable eras only later, by a change request')

@@ -167,9 +167,9 @@ export interface PeerPolicy {
 /** How a node keeps outsiders out. One peer's claim proves nothing. */
 export interface Guards {
   readonly isPermissioned: boolean
-  /** Undefined if the peer does not say, as in releases up to 0.3.0. */
+  /** Undefined if the peer does not say. */
   readonly hasAccounts: boolean | undefined
-  /** It has both guards, takes no anonymous writes, and expects that of its network. Undefined in releases up to 0.5.0. */
+  /** It has both guards, takes no anonymous writes, and expects that of its network. Undefined if it does not say. */
   readonly isClosed: boolean | undefined
 }
 

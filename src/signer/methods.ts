@@ -25,11 +25,11 @@ export interface Introduction {
   readonly vrfKey: string
   /** All signatures in the signer's double-sign protection record, which retains only the most recent heights. */
   readonly entries: readonly SignedPayload[]
-  /** Absent in signers of earlier releases, which close the connection on an `open` request. */
-  readonly canOpen?: boolean
+  /** Nodes of release 0.9.0 send an `open` request only if this is set. */
+  readonly canOpen?: true
 }
 
-/** Sent with every request. Signers of release 0.8.0 and earlier ignore it. */
+/** Sent with every request. */
 export interface NodeState {
   /** The highest height that the node knows to be final. */
   readonly finalHeight?: number
@@ -54,7 +54,7 @@ export const methods = {
       readonly protocol: number
       readonly genesis: Hash
       readonly databaseNumber: number
-      /** On a reconnect, the key whose signatures `databaseNumber` counts. Release 0.8.0 and earlier do not use it. */
+      /** On a reconnect, the key whose signatures `databaseNumber` counts. */
       readonly votingKey?: PublicKey | undefined
     },
     Introduction

@@ -16,15 +16,14 @@ const utf8 = new TextDecoder()
 export interface SignerState {
   readonly number: number
   readonly gap: Gap | undefined
-  /** Undefined for a stale record, which nodes of all releases know by `isRecordOld`. */
+  /** Undefined for a stale record, which nodes know by `isRecordOld`. */
   readonly halted: SigningHalt | undefined
   /** Nothing is signed at lower heights. */
   readonly firstHeight: number
-  /** Highest height at which a vote or proposal was signed, for any of the validator's nodes. Absent in signers of
-   *  earlier releases. */
-  readonly votedHeight?: number
-  /** Highest height at which a vote for a block was signed. Absent in signers of release 0.8.0 and earlier. */
-  readonly blockVoteHeight?: number
+  /** Highest height at which a vote or proposal was signed, for any of the validator's nodes. */
+  readonly votedHeight: number
+  /** Highest height at which a vote for a block was signed. */
+  readonly blockVoteHeight: number
   /** Another of the validator's nodes is active, so the node that gets this reply is a standby. */
   readonly isBehindAnother: boolean
   /** The record is stale: a node's database knew of signatures made after the record's last one. */

@@ -71,12 +71,11 @@ test('promtool finds nothing wrong with the rules and the scrape config', { skip
   }
 })
 
-test('the rules fire at their thresholds and for older nodes, but not below them or for other jobs', {
+test('the rules fire at their thresholds, but not below them or for other jobs', {
   skip,
 }, (t) => {
   const heap = 'nodejs_heap_size_used_bytes'
   const errors = 'diseq_http_requests_total'
-  /** A node of 0.5.0, which does not export its alarms. */
   const cutOff = {
     diseq_network_connected_power: '2x10',
     diseq_network_quorum_power: '3x10',
@@ -94,9 +93,9 @@ test('the rules fire at their thresholds and for older nodes, but not below them
     ['DiseqHeapGrows', false, { [`${heap}{job="other"}`]: '2e9x10' }],
     ['DiseqEventLoopLag', true, { nodejs_eventloop_lag_p99_seconds: '1x10' }],
     ['DiseqEventLoopLag', false, { 'nodejs_eventloop_lag_p99_seconds{job="other"}': '1x10' }],
-    ['DiseqNoQuorum', true, cutOff],
+    ['DiseqNoQuorum', true, { ...cutOff, [alarm('DiseqNoQuorum')]: '1x10' }],
     ['DiseqNoQuorum', false, { ...cutOff, 'diseq_node_alarm{job="diseq",alarm="DiseqNoQuorum"}': '0x10' }],
-    ['DiseqNodeBehind', true, { ...cutOff, diseq_sync_blocks_behind: '2x10' }],
+    ['DiseqNodeBehind', true, { ...cutOff, [alarm('DiseqNodeBehind')]: '1x10' }],
     ['DiseqNodeBehind', false, cutOff],
     ['DiseqNotSigning', true, silent],
     ['DiseqNotSigning', false, { ...silent, [alarm('DiseqNoQuorum')]: '1x10' }],

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
+import { nodeFailed } from '../../src/blob-api/errors.ts'
 import type { CallHandler } from '../../src/blob-api/calls.ts'
 import { lastMessageOf } from '../../src/blob-api/cut-blobs.ts'
 import { RpcError } from '../../src/blob-api/errors.ts'
@@ -258,16 +259,11 @@ test('blobs go to another node after a refusal, but never after a node may have 
   assert.deepEqual(counts(), [2, 0])
 })
 
-test('an internal error of 0.1.0, or a stalled disk of 0.8.0, is not a reason to submit elsewhere', async (t) => {
-  for (const text of [
-    'the node failed to answer; its log says why',
-    'timed out waiting for tx to be included in a block (its disk has stalled)',
-  ]) {
-    const { first, second, client } = await aProxy(t)
-    first.refusals.set('blob.Submit', text)
-    await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')], null), /timed out waiting for tx/)
-    assert.equal(second.chain.submissions.length, 1, 'only that of the setup')
-  }
+test("a node's internal error is not a reason to submit elsewhere", async (t) => {
+  const { first, second, client } = await aProxy(t)
+  first.refusals.set('blob.Submit', nodeFailed)
+  await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')], null), /timed out waiting for tx/)
+  assert.equal(second.chain.submissions.length, 1, 'only that of the setup')
 })
 
 test("one connection's blobs keep their order", async (t) => {

@@ -131,9 +131,7 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
         namespace: namespaceParam,
         from: heightText('The first height.'),
         to: heightText('The last height. Default: as far as possible.'),
-        long: flagText(
-          "If true, the range skips other namespaces' blocks. Validators up to release 0.6.0 do not sign it.",
-        ),
+        long: flagText("If true, the range skips other namespaces' blocks."),
       },
       { optional: ['to', 'long'] },
     ),

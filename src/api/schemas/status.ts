@@ -61,7 +61,7 @@ export const validator = objectOf<ValidatorReply & Validator & ValidatorActivity
     version: {
       ...nullable(text),
       description:
-        'The release that it claims to run; null for 0.4.0 or older. Absent without a direct connection to it.',
+        'The release that it claims to run; null if it names none. Absent without a direct connection to it.',
     },
     delays: objectOf<views.DelaysView>(
       {
@@ -89,7 +89,7 @@ const guards = objectOf<views.GuardsView>(
   { permissioned: { type: 'boolean' }, accounts: { type: 'boolean' }, closed: { type: 'boolean' } },
   {
     optional: ['accounts', 'closed'],
-    description: 'How the node says that it keeps outsiders out. Earlier releases announce fewer fields.',
+    description: 'How the node says that it keeps outsiders out.',
   },
 )
 

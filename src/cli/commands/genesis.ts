@@ -32,7 +32,7 @@ export function addGenesisCommand(program: Command, context: Context): void {
     .addOption(deltaOption())
     .option(
       '--set <name=n...>',
-      'set a limit, such as maxBlockBytes=3000000; eraBlocks=N enables eras; protocol=4 enables namespace summaries; protocol=1 admits nodes of release 0.1.0',
+      'set a limit, such as maxBlockBytes=3000000; eraBlocks=N enables eras; protocol=4 enables namespace summaries',
       addParameter,
     )
     .action((options: Options) => printGenesis(options, context))

@@ -175,7 +175,7 @@ function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {
 function versionsText(validators: NonNullable<Details['validators']>): string {
   const active = validators.filter(({ power }) => power > 0)
   const byVersion = Map.groupBy(active, ({ version }) =>
-    version === null ? '0.4.0 or older' : (version ?? 'not connected'),
+    version === null ? 'unknown' : (version ?? 'not connected'),
   )
   return [...byVersion]
     .map(([version, group]) => `${version}: ${group.map(({ name }) => formatText(name)).join(', ')}`)

@@ -104,7 +104,7 @@ export function addValidatorsCommand(program: Command, context: Context): void {
   )
     .argument('[id]', 'only this request')
     .addOption(nodeOption())
-    .option('--export', 'print the request as a file, for an offline key or an older release')
+    .option('--export', 'print the request as a file, for an offline key')
     .action((id: string | undefined, options: ListOptions) => listRequests(id, options, context.terminal))
   addSigningCommands(validators, context)
 }

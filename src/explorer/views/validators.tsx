@@ -76,7 +76,7 @@ export function ValidatorsView({ to }: { to?: number }) {
               <td class="extra quiet">
                 <Hash of={validator.peerId} />
               </td>
-              <td class="extra">{validator.version === null ? '≤ 0.4.0' : (validator.version ?? '–')}</td>
+              <td class="extra">{validator.version ?? '–'}</td>
               <td class="extra number">{validator.power}</td>
               <td>
                 <Status validator={validator} isOnline={isOnline(validator.index)} />

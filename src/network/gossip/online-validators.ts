@@ -29,7 +29,7 @@ export class OnlineValidators {
   }
 
   /** Call with each new verified frame. Commitments reveal a validator whose heartbeats do not arrive: a clock on the
-   *  path is wrong, a relay runs an old release, or the node is a standby that this node does not know. */
+   *  path is wrong, or the node is a standby that this node does not know. */
   noteFrame(frame: Frame, from: PeerId): void {
     if (frame.kind !== 'pool-commitment') return
     const { validator, height } = frame.commitment

@@ -100,7 +100,7 @@ export class Outgoing {
     return followers.length <= fullGossipPeersMax && !this.#options.gossip.areFollowing(followers)
   }
 
-  /** Whether direct streams alone can deliver a large batch. Older releases do not accept `direct-batches` streams. */
+  /** Whether direct streams alone can deliver a large batch. */
   #canSendLarge({ length }: Uint8Array, followers: readonly PeerId[]): boolean {
     const { directBatches, otherValidators, isSynchronous } = this.#options
     if (isSynchronous || this.#needFullGossip(followers)) return false

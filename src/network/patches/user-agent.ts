@@ -33,22 +33,22 @@ function denialsOf(denied: readonly ValidatorIndex[]): string {
   return denied.length === 0 ? '' : ` denies/${denied.join()}`
 }
 
-/** The validators that a peer claims to deny; none in releases up to 0.7.0. */
+/** The validators that a peer claims to deny. */
 export function denialsIn(agent = ''): ValidatorIndex[] {
   return / denies\/(\d[\d,]{0,511})(?: |$)/.exec(agent)?.[1]?.match(/\d+/g)?.map(Number) ?? []
 }
 
-/** The release that a peer claims to run; null if it names none, as releases up to 0.4.0 do. */
+/** The release that a peer claims to run; null if it names none. */
 export function versionIn(agent = ''): string | null {
   return / release\/(\d[\w.+-]{0,31})(?: |$)/.exec(agent)?.[1] ?? null
 }
 
-/** A random name that a peer keeps until it restarts; undefined in releases up to 0.6.0. */
+/** A random name that a peer keeps until it restarts. */
 export function processIn(agent = ''): string | undefined {
   return / process\/(\w{1,32})(?: |$)/.exec(agent)?.[1]
 }
 
-/** Whether a peer claims to have `attest: on`; undefined in releases up to 0.6.0. */
+/** Whether a peer claims to have `attest: on`; undefined if it does not say. */
 export function attestsIn(agent = ''): boolean | undefined {
   const word = agent.split(' ').find((each) => each === 'attest' || each === 'no-attest')
   return word === undefined ? undefined : word === 'attest'

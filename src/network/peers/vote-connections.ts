@@ -33,7 +33,7 @@ const redialMinMs = 1_000
 const redialMaxMs = 60_000
 
 export class VoteConnections {
-  /** An empty stream of this protocol declares its connection a vote connection. Releases up to 0.3.0 lack it. */
+  /** An empty stream of this protocol declares its connection a vote connection. */
   readonly protocol: string
   readonly #options: VoteConnectionsOptions
   /** Only connected peers have entries. */

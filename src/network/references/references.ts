@@ -62,7 +62,7 @@ export class References {
     const records = new Map<PeerId, Uint8Array>()
     if (block === undefined || leader !== sets.members.get(self)) return records
     const peers = links.peers()
-    // The commitment of a validator behind relays, or of an older release, reaches the voters late.
+    // The commitment of a validator behind relays reaches the voters late.
     const prompt = new Set([self, ...peers].map((peer) => sets.members.get(peer)))
     const named = block.commitments
       .filter((commitment) => this.isLarge(commitment) && prompt.has(commitment.validator))

@@ -69,7 +69,7 @@ export class Protocols {
     await this.#askOnce(this.#echo, peer, new Uint8Array(sizeBytes))
   }
 
-  /** Sends this node's delegation to a peer. Older releases do not support the protocol. @throws NetworkError */
+  /** Sends this node's delegation to a peer. @throws NetworkError */
   async sendDelegation(peer: PeerId, delegation: Uint8Array): Promise<void> {
     await this.#askOnce(delegationProtocol, peer, delegation)
   }

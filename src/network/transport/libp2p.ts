@@ -68,7 +68,7 @@ const pingTimeoutMaxMs = 20_000
 const inboundPerHostPerSecond = 50
 
 const readBufferBytesMax = 8 * MiB
-/** Interval of the muxer's pings on every connection. Release 0.4.0 closes a vote connection after 45 s without one. */
+/** Interval of the muxer's pings on every connection. */
 const keepAliveMs = 30_000
 
 const muxer = quietYamux({

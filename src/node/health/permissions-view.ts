@@ -50,7 +50,7 @@ export function permissionWarnings({ network, sets }: Sources, isReady = () => t
   return warnings
 }
 
-/** For a validator with accounts. A peer of an earlier release does not say whether it has any, and is not named. */
+/** For a validator with accounts. A peer that does not say whether it has any is not named. */
 export function accountWarnings({
   network,
   sets,

@@ -24,7 +24,7 @@ export function registryPeers({ sets, transport }: AttestingOptions): RegistryPe
   })
 }
 
-/** Releases up to 0.6.0 penalize a request `attest` for a long range, but not a request that they do not know. */
+/** Peers penalize a request `attest` for a long range, which has its own kind of request. */
 export function requestNameOf(request: AttestSubject | AttestRequest): 'attest' | 'range' {
   return request.kind === 'batch' && request.isLong ? 'range' : 'attest'
 }
@@ -39,7 +39,6 @@ export async function askToAttest(
     const isForAll = request.kind !== 'attesters' && request.isForAll
     return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
   } catch (error) {
-    // Earlier releases do not support this request.
     logFailure(log, { peer, error }, 'a peer did not respond to an attestation request')
     return noAnswer
   }

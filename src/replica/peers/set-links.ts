@@ -58,7 +58,6 @@ export class SetLinks {
   /** Follows a peer's links from the newest proven set, and resolves when the peer has no more or has failed. Callers
    *  share an open request, because a peer refuses a second one. */
   followPeer(peer: PeerId): Promise<void> {
-    // Earlier releases do not support this request.
     const open =
       this.#asking.get(peer) ??
       askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))

@@ -35,8 +35,8 @@ export interface SharedSigner {
     readonly gap: Gap | undefined
     readonly halted: SigningHalt | undefined
     readonly firstHeight: Height
-    readonly votedHeight?: Height
-    readonly blockVoteHeight?: Height
+    readonly votedHeight: Height
+    readonly blockVoteHeight: Height
     readonly isBehindAnother: boolean
     readonly isRecordOld: boolean
   }
@@ -118,11 +118,11 @@ export class SharedSigning implements AnySigning {
   }
 
   get votedHeight(): Height {
-    return this.#options.signer.state.votedHeight ?? 0
+    return this.#options.signer.state.votedHeight
   }
 
   get unseenBlockHeight(): Height {
-    const { blockVoteHeight = 0 } = this.#options.signer.state
+    const { blockVoteHeight } = this.#options.signer.state
     return blockVoteHeight > this.#notarizedHeight ? blockVoteHeight : 0
   }
 

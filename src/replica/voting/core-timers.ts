@@ -52,8 +52,8 @@ export class CoreTimers {
   /** The views of this height that got less than the full timeout. Their failure says nothing about the network, so it
    *  doubles no timeout. */
   readonly #shortened = new Set<View>()
-  /** How much sooner than the full timeout the height's last finalize timer expired. Validators of release 0.3.0, and
-   *  those that have measured nothing yet, are that far behind. Giving up before they arrive would split the votes of
+  /** How much sooner than the full timeout the height's last finalize timer expired. Validators
+   *  that have measured nothing yet are that far behind. Giving up before they arrive would split the votes of
    *  the next view too. */
   #earlyMs = 0
   #cancelWake: () => void = () => undefined

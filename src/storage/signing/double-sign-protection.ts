@@ -44,9 +44,9 @@ export interface Gap {
   readonly name: string
   /** The operator has confirmed that the recovery may rely on the peers that are reachable. */
   readonly isDecided: boolean
-  /** The gap counts as decided (`isDecided`) once the node reaches this height. Either the operator asserts that the key
-   *  never signed at or above it (`--from`), or the node has learned since the decision that the block before it is
-   *  final. */
+  /** The gap counts as decided (`isDecided`) once the node reaches this height. The node has learned since the decision
+   *  that the block before it is final; or, up to release 0.9.0, the operator has asserted that the key never signed at or
+   *  above it. */
   readonly unsignedFrom?: Height | undefined
   /** A final block has set `unsignedFrom`, so a node may have decided to end the recovery before that. */
   readonly isPostponed?: boolean

@@ -74,11 +74,6 @@ export default [
     killedBy: 'requests that differ in any byte have different reviews',
   },
   {
-    name: 'short-id-forgets-other-text',
-    patch: { file: 'membership/board.ts', from: '[...hashes].slice(0, 2)', to: '[...hashes].slice(-1)' },
-    killedBy: 'a short id is not enough once two texts have had it',
-  },
-  {
     name: 'copy-of-junk-is-examined',
     patch: { file: 'membership/board.ts', from: ' || record.hashes.has(hash)', to: '' },
     killedBy: 'copies of a signed message are not examined again',

@@ -23,11 +23,6 @@ export default [
     killedBy: 'gives no share for a deadline',
   },
   {
-    name: 'asks-earlier-signer-to-open',
-    patch: { file: 'signer/client.ts', from: 'this.#introduction?.canOpen === true', to: 'true' },
-    killedBy: 'a signer of an earlier release is never asked',
-  },
-  {
     name: 'only-shares-compared',
     patch: {
       file: 'sealed/scheme.ts',

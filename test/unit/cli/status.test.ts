@@ -34,7 +34,7 @@ test('status groups the validators by the release that they run', () => {
   const versions = { anna: '0.5.0', ben: null, cleo: '0.5.0', dan: undefined }
   const validators = Object.entries(versions).map(([name, version]) => ({ name, version, power: 1 }))
   const rows = rowsOf(status, { validators: [...validators, { name: 'former', power: 0 }] })
-  assert.equal(new Map(rows).get('versions'), '0.5.0: anna, cleo; 0.4.0 or older: ben; not connected: dan')
+  assert.equal(new Map(rows).get('versions'), '0.5.0: anna, cleo; unknown: ben; not connected: dan')
   assert.deepEqual(rowOf('versions', {}), [], 'a node of an earlier version does not tell')
 })
 

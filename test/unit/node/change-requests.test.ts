@@ -26,7 +26,7 @@ function aNode(
   person: number,
   stored: readonly Uint8Array[],
   firstHeight = 1,
-  saved: SavedRequests = { requests: [], seenHashes: [] },
+  saved: SavedRequests = { requests: [] },
 ) {
   const blocks = [...stored]
   const seen = { reads: 0, signed: [] as string[], saved, workMs: 0, restMs: 0 }
@@ -175,7 +175,6 @@ test('signatures and seen ids survive a restart after their blocks are pruned', 
   const blocks = [approval(0), approval(2), new Uint8Array()]
   const before = aNode(t, 1, blocks)
   await waitFor('the requests are saved', () => before.seen.saved.requests.length > 0)
-  assert.deepEqual(before.seen.saved.seenHashes, [joining.hash])
   const after = aNode(t, 1, blocks, 3, before.seen.saved)
   await after.caughtUp()
   assert.deepEqual(after.requests.view(), before.requests.view())

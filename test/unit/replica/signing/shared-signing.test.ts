@@ -75,11 +75,11 @@ test("each statement gets its own signature, and a refused one the signer's earl
 test("the signer's latest block is unseen unless this node requested the vote for it", async () => {
   const { signing, signer } = aNode()
   await signing.signAll([notarize(5)])
-  const unseenAt = (blockVoteHeight?: number) => {
+  const unseenAt = (blockVoteHeight: number) => {
     Object.assign(signer.state, { blockVoteHeight })
     return signing.unseenBlockHeight
   }
-  assert.deepEqual([undefined, 5, 6].map(unseenAt), [0, 0, 6])
+  assert.deepEqual([0, 5, 6].map(unseenAt), [0, 0, 6])
 })
 
 test('an earlier commitment is sent every time, and an earlier proposal never, because its block is missing', async () => {

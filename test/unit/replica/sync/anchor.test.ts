@@ -12,7 +12,6 @@ import { PeerSource } from '../../../../src/replica/sync/peer-source.ts'
 import { ChainTrust } from '../../../../src/replica/trust/chain-trust.ts'
 import { OldDatabase } from '../../../../src/storage/index.ts'
 import { heightKey } from '../../../../src/storage/keys.ts'
-import { RequestFailed } from '../../../../src/util/errors.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { aFollower } from '../../../support/follower.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
@@ -51,14 +50,13 @@ const checkpointOf = ({ state }) => ({
 })
 
 /** Peers that serve these chains, in this order. The map may change later. */
-function peersOf(chains: Map<string, ChainBuilder>, { isOld = false } = {}) {
+function peersOf(chains: Map<string, ChainBuilder>) {
   const reported = new Set<string>()
   const transport = {
     peers: () => [...chains.keys()].map((peerId) => ({ peerId, validator: null })),
     publish: quiet,
     reportPeer: (peer) => void reported.add(peer),
     ask: (peer, name, request) => {
-      if (name === 'headers' && isOld) return Promise.reject(new RequestFailed('unsupported protocol'))
       if (!['headers', 'blocks', 'sets'].includes(name)) return new Promise(quiet)
       return withDisk(chains.get(peer).store, { onFault: assert.fail }).ask(peer, name, request)
     },
@@ -67,9 +65,9 @@ function peersOf(chains: Map<string, ChainBuilder>, { isOld = false } = {}) {
 }
 
 /** Starts a node, which keeps hearing its peers' heights until `reach` resolves. */
-async function aNode(t, chains: Map<string, ChainBuilder>, { isOld = false, ...options }) {
+async function aNode(t, chains: Map<string, ChainBuilder>, options) {
   const [first] = chains.values()
-  const { transport, reported } = peersOf(chains, { isOld })
+  const { transport, reported } = peersOf(chains)
   const { verifier } = networkOf(first.genesis)
   const lenient = {
     verifyFrame: () => ({ ok: true }),
@@ -90,24 +88,22 @@ async function aNode(t, chains: Map<string, ChainBuilder>, { isOld = false, ...o
   return { ...node, reported, until }
 }
 
-for (const isOld of [false, true])
-  test(`no forged block below the checkpoint is stored, and the real ones are, from peers of ${isOld ? '0.2.0' : 'this release'}`, async (t) => {
-    const [real, forged] = [await aChain('real', 9), await aChain('forged', 12)]
-    const chains = new Map([['forger', forged]])
-    const { replica, failures, reported, until } = await aNode(t, chains, {
-      isOld,
-      checkpoint: checkpointOf(real),
-    })
-    await until('the forger is reported', () => reported.has('forger') || replica.head.state.height > 0)
-    assert.equal(replica.head.state.height, 0)
-    assert.equal(replica.bestKnownHeight, 9, 'the block is final, whatever peers say')
-    chains.set('honest', real)
-    await until('it has the chain', () => replica.head.state.height >= 9 || failures.length > 0)
-    assert.deepEqual(
-      [replica.head.state.blockId, failures, [...reported]],
-      [real.state.blockId, [], ['forger']],
-    )
+test('no forged block below the checkpoint is stored, and the real ones are', async (t) => {
+  const [real, forged] = [await aChain('real', 9), await aChain('forged', 12)]
+  const chains = new Map([['forger', forged]])
+  const { replica, failures, reported, until } = await aNode(t, chains, {
+    checkpoint: checkpointOf(real),
   })
+  await until('the forger is reported', () => reported.has('forger') || replica.head.state.height > 0)
+  assert.equal(replica.head.state.height, 0)
+  assert.equal(replica.bestKnownHeight, 9, 'the block is final, whatever peers say')
+  chains.set('honest', real)
+  await until('it has the chain', () => replica.head.state.height >= 9 || failures.length > 0)
+  assert.deepEqual(
+    [replica.head.state.blockId, failures, [...reported]],
+    [real.state.blockId, [], ['forger']],
+  )
+})
 
 test('forged frames below the checkpoint never reach consensus, and saved ones add no block', async (t) => {
   const [real, forged] = [await aChain('real', 9), await aChain('forged', 3)]
