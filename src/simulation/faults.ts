@@ -208,7 +208,7 @@ export class FaultInjector {
       case 'move':
         node.crash({ losesPower: false })
         if (!fault.withDatabase) this.loseDisk(node)
-        this.#startAfter(node, fault.forMs, () => node.moveRecord())
+        this.#endAfter(fault.forMs, () => node.start())
         return
       case 'signer-cut':
         node.isCutFromSigner = true

@@ -182,13 +182,6 @@ export class SimulatedNode implements Machine {
     this.refusesToSign = false
   }
 
-  /** `diseq signing export`, and `import` into a home without a record. The node must be down. */
-  async moveRecord(): Promise<void> {
-    const text = (await this.#openRecord()).exportRecord()
-    this.record.restore(undefined)
-    await (await this.#openRecord()).importRecord(text, this.#databaseNumber)
-  }
-
   /** Whether the node's signing record, or its signer's, has a signature or has started a recovery. The existence of a
    *  file does not show that, because a halt creates one too. */
   get hasSigned(): boolean {

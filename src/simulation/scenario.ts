@@ -104,7 +104,7 @@ export type Fault =
       }
     /** The operator runs `diseq signing resume`, although the record is intact. */
     | { readonly kind: 'start-over'; readonly node: number; readonly forMs: number }
-    /** The validator moves to another machine by exporting and importing its signing record. */
+    /** The validator moves to another machine with its signing record. */
     | { readonly kind: 'move'; readonly node: number; readonly withDatabase: boolean; readonly forMs: number }
     /** The node's signer is killed: now, or at the next write after `skip` others. */
     | {

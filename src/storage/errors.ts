@@ -24,8 +24,6 @@ export type StorageCode =
   | 'record-of-another'
   /** The signing record is damaged in a way that a crash cannot explain. */
   | 'record-corrupted'
-  /** The text is not a valid exported signing record. */
-  | 'record-unreadable'
 
 export class StorageError extends Error {
   override readonly name = 'StorageError'

@@ -31,7 +31,7 @@ export interface RecordedSignature {
 }
 
 /** Why signing is disabled until an operator intervenes.
- *  - exported: the record was exported, so another node may be signing with the key.
+ *  - exported: a release up to 0.9.0 exported the record, so another node may be signing with the key.
  *  - used-elsewhere: the node saw a signature by the key that this record lacks, so another process is using the
  *  key.
  *  - stale: a database knew of a later signature than the record's last one, so the record is an old copy or was lost. */

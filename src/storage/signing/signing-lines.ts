@@ -112,40 +112,6 @@ export function decodeRecord(
   return { ...content, number, tornBytes, isOld: !('from' in head), lines: entries }
 }
 
-/** JSON export for another machine. Omits the halt reason. */
-export function exportText(owner: RecordOwner, content: RecordContent): string {
-  const entries = content.state.entries()
-  const head = headOf(owner, { ...content, halted: undefined }, entries.length)
-  const highest = (isCommitment: boolean) => {
-    const wanted = entries.filter(({ subject }) => (subject.kind === 'pool-commitment') === isCommitment)
-    return Math.max(-1, ...wanted.map(({ subject }) => subject.height))
-  }
-  // Exports have included these two heights since the first release, and programs may rely on them.
-  const heights = { commitmentHeight: highest(true), voteHeight: highest(false) }
-  return `${JSON.stringify({ ...head, ...heights, entries: entries.map(entryFields) }, null, 2)}\n`
-}
-
-/** Reads an exported text. Throws `StorageError`: `record-unreadable`, `record-of-another`, `format-too-new`. */
-export function readExport(owner: RecordOwner, text: string): RecordContent {
-  const fail = (reason: string) =>
-    new StorageError('record-unreadable', `not an exported signing record: ${reason}`)
-  let value: unknown
-  try {
-    value = JSON.parse(text)
-  } catch (error) {
-    if (error instanceof SyntaxError) throw fail('it is not JSON')
-    throw error
-  }
-  const head = readHead(value, owner, fail)
-  const entries = isObject(value) ? value.entries : undefined
-  if (!Array.isArray(entries) || entries.length !== head.kept) throw fail('signatures are missing')
-  return contentOf(
-    owner,
-    head,
-    entries.map((entry: unknown) => readEntry(entry, fail)),
-  )
-}
-
 function headOf(owner: RecordOwner, content: RecordContent, kept: number): Head {
   const { state, number, countedFrom, gap, halted, knownNumber = 0 } = content
   const { genesisHash: genesis, votingKey } = owner

@@ -19,10 +19,8 @@ import {
   decodeRecord,
   encodeEntries,
   encodeRecord,
-  exportText,
   type RecordContent,
   type RecordOwner,
-  readExport,
 } from './signing-lines.ts'
 import {
   type Gap,
@@ -215,7 +213,7 @@ export class SigningRecord {
     return this.#content.state.classify(request).kind === 'new'
   }
 
-  /** Disables signing until `startRecovery` or `importRecord`. Durable when it resolves. */
+  /** Disables signing until `startRecovery`. Durable when it resolves. */
   halt(reason: SigningHalt, knownNumber?: number): Promise<void> {
     this.#halted = reason
     return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason, knownNumber }))
@@ -319,30 +317,6 @@ export class SigningRecord {
       const state = this.#content.state.clone()
       state.discardCommitment(subject.height)
       await this.#replace({ ...this.#content, state })
-    })
-  }
-
-  /** The whole record as JSON text, for import on the key's new machine. */
-  exportRecord(): string {
-    return exportText(this.#options, this.#content)
-  }
-
-  /** Imports an exported record and resumes signing. Opens a gap if either record may lack signatures.
-   *  @param databaseNumber the database's signing number, if any.
-   *  Throws `StorageError`: `record-unreadable`, `record-of-another`, `format-too-new`, `write-failed`. */
-  importRecord(text: string, databaseNumber = 0): Promise<void> {
-    return this.#inTurn(async () => {
-      const imported = readExport(this.#options, text)
-      const own = this.#content
-      const { state } = imported
-      state.signFrom(Math.max(state.from, own.state.from), Math.max(state.lateTo, own.state.lateTo))
-      for (const entry of own.state.entries()) state.add(entry)
-      const number = Math.max(own.number, imported.number)
-      const needed = Math.max(databaseNumber, own.knownNumber ?? 0)
-      const isWhole = number >= needed && own.halted !== 'used-elsewhere'
-      const gap = own.gap ?? imported.gap ?? (isWhole ? undefined : newGap(undecided))
-      const { countedFrom } = own.number > imported.number ? own : imported
-      await this.#goOn({ state, number: Math.max(number, needed), countedFrom, gap })
     })
   }
 

@@ -163,11 +163,6 @@ export default [
     killedBy: 'blocks are due up to the height for which',
   },
   {
-    name: 'move-opens-a-gap',
-    patch: { file: record, from: '(isWhole ? undefined : newGap(undecided))', to: 'newGap(undecided)' },
-    killedBy: 'signs on at once after an import',
-  },
-  {
     name: 'needed-one-awaits-a-quorum',
     patch: { file: gapEnd, from: '(isNeeded && areWitnesses) || isEnough', to: 'isEnough' },
     killedBy: 'a validator that is needed goes on at its height',

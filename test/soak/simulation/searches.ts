@@ -116,7 +116,6 @@ export const searches: Readonly<Record<string, Search>> = {
     signing('a database is lost while the others restart', 3),
     'recorded-not-sent-again one-height-kept',
   ),
-  'move-opens-a-gap': signing('one moves', 1),
   'needed-one-awaits-a-quorum': signing('one starts over', 3, { isBusy: false }),
   'needed-one-skips-heights': signing('one starts over', 1, { isBusy: false }),
   'lost-commitment-kept': signing('a database is lost with a batch that nobody else has', 3, {

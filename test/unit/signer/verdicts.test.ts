@@ -126,17 +126,6 @@ test('a missing record stays missing after a restart with an empty database, unt
   assert.equal(checkAgainstDatabase(await openRecord(file), 2 ** 37 + 5), undefined)
 })
 
-test('an import ends the halt of a stale record, and opens a gap unless it has the missing signatures', async () => {
-  for (const isComplete of [true, false]) {
-    const { file, signer } = await aSignerThatHasSigned()
-    const stale = await openRecord(new MemoryRecordFile(file.content))
-    if (isComplete) await signer.sign()
-    await stale.compareWithDatabase(2)
-    await stale.importRecord(signer.record.exportRecord())
-    assert.deepEqual([stale.halted, stale.gap === undefined], [undefined, isComplete])
-  }
-})
-
 test('earlier releases read a stale record as one whose key is used elsewhere', async () => {
   const { file, signer } = await aSignerThatHasSigned()
   await signer.hello(2)

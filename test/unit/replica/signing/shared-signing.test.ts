@@ -37,7 +37,7 @@ function aNode(entries: readonly SigningRequest[] = []) {
     async (...args: unknown[]) =>
       void calls.push([name, ...args])
   const signer = {
-    state: { number: 7, firstHeight: 3 },
+    state: { number: 7, firstHeight: 3, votedHeight: 0, blockVoteHeight: 0 },
     sign: async (requests: readonly SigningRequest[]) =>
       requests.map((each) => ({ signature: signed(each).signature })),
     ...Object.fromEntries(

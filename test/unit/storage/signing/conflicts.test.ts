@@ -1,5 +1,6 @@
 // The double-sign rules as a table: every pair of statements, whatever happens to the record between the two.
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
 import type { SigningRecord, SigningRequest } from '../../../../src/storage/index.ts'
 import type { BlockId, FaultModel } from '../../../../src/types/index.ts'
@@ -68,19 +69,6 @@ const histories: Record<string, (open: Open, request: SigningRequest) => Promise
     const file = new MemoryRecordFile()
     await (await open(file)).signAll([request, aPoolCommitment(7)])
     return open(file)
-  },
-  'was imported': async (open, request) => {
-    const [old, file] = [await open(new MemoryRecordFile()), new MemoryRecordFile()]
-    await old.signAll([request])
-    await (await open(file)).importRecord(old.exportRecord())
-    return open(file)
-  },
-  'was there before an import': async (open, request) => {
-    const record = await open(new MemoryRecordFile())
-    const empty = record.exportRecord()
-    await record.signAll([request])
-    await record.importRecord(empty)
-    return record
   },
   'was there before a gap': async (open, request) => {
     const record = await open(new MemoryRecordFile())
@@ -178,9 +166,13 @@ describe('a record', () => {
     "a database's number in a gap": (record) => record.compareWithDatabase(2 ** 40),
     'a discarded commitment': (record) =>
       record.discardCommitment(signatureOf(commitment.kind, commitment.bytes)),
-    'an import': (record) => record.importRecord(record.exportRecord(), 7),
   }
-  const stateOf = (record: SigningRecord) => [record.exportRecord(), record.halted]
+  const contentOf = (record: SigningRecord) => [
+    record.number,
+    record.first,
+    JSON.stringify([record.gap, record.entries().map(({ number, signature }) => [number, ...signature])]),
+  ]
+  const stateOf = (record: SigningRecord) => [...contentOf(record), record.halted]
   const aRecord = async (name: string) => {
     const file = new MemoryRecordFile()
     const record = await openRecord(file)
@@ -204,11 +196,11 @@ describe('a record', () => {
 
     it(`signs nothing more, and keeps its content, after failing to write ${name}`, async () => {
       const { file, record } = await aRecord(name)
-      const before = record.exportRecord()
+      const before = contentOf(record)
       file.fails = true
       await assert.rejects(change(record), /no space left/)
       file.fails = false
-      assert.equal(record.exportRecord(), before)
+      assert.deepEqual(contentOf(record), before)
       // `record-failed` would stop the process, and the restart would lose the halt.
       await assert.rejects(
         record.signAll([commitment]),
@@ -285,8 +277,7 @@ describe('a record', () => {
     assert.equal((await openRecord(file)).number, 1)
   })
 
-  it('never reopens a height, whatever is signed, discarded or imported at lower ones', async () => {
-    const { record: old } = await aRecord('')
+  it('never reopens a height, whatever is signed or discarded at lower ones', async () => {
     const { file, record } = await aRecord('')
     await record.signAll([
       aVote('notarize', 9, 0),
@@ -295,8 +286,7 @@ describe('a record', () => {
       aPoolCommitment(8),
     ])
     for (const index of [-2, -1]) await record.discardCommitment(record.entries().at(index)?.signature)
-    await old.importRecord(record.exportRecord())
-    for (const each of [record, old, await openRecord(file)]) {
+    for (const each of [record, await openRecord(file)]) {
       assert.deepEqual([each.first, each.votedHeight, each.entries().length], [7, 9, 2])
       assert.deepEqual([each.isOpen(aPoolCommitment(6)), each.lacks(aPoolCommitment(9))], [false, false])
     }
@@ -335,7 +325,6 @@ describe('a record', () => {
   it('never lowers its number, and opens a gap only for a database that is ahead of it', async () => {
     const { record } = await aRecord('')
     await record.compareWithDatabase(1)
-    await record.importRecord(record.exportRecord(), 1)
     assert.deepEqual([record.number, record.gap], [1, undefined])
     for (const gaps of [1, 2]) {
       await record.startRecovery()
@@ -362,67 +351,31 @@ describe('a record', () => {
     }
   })
 
-  it('imports no text in which a field is missing or of another type', async () => {
-    const { record } = await aRecord('in a gap')
-    const whole = JSON.parse(record.exportRecord())
+  it('is refused if a field of an intact line is missing or of another type', async () => {
+    const { file } = await aRecord('in a gap')
+    const lines = Buffer.from(file.content).toString().trimEnd().split('\n')
+    const [head, entry] = lines.map((line) => JSON.parse(line.slice(0, line.lastIndexOf(' '))))
+    const lineOf = (fields: object) => {
+      const text = JSON.stringify(fields)
+      return `${text} ${createHash('sha256').update(text).digest('hex').slice(0, 16)}\n`
+    }
+    const open = (...fields: object[]) =>
+      openRecord(new MemoryRecordFile(Buffer.from(fields.map(lineOf).join(''))))
     const spoiled = (part: object, keys: readonly string[]) =>
       keys.flatMap((key) => [undefined, null, -1, 0.5, []].map((wrong) => ({ ...part, [key]: wrong })))
-    const [entry] = whole.entries
-    const texts = [
-      ...spoiled(whole, [
-        'record',
-        'version',
-        'genesis',
-        'votingKey',
-        'number',
-        'kept',
-        'from',
-        'lateTo',
-        'entries',
-      ]),
-      ...[...spoiled(whole.gap, ['name', 'isDecided']), { ...whole.gap, unsignedFrom: -1 }].map((gap) => ({
-        ...whole,
-        gap,
-      })),
-      ...[
-        ...spoiled(entry, Object.keys(entry)),
-        { ...entry, kind: 'notarize' },
-        { ...entry, signature: '*' },
-      ].map((each) => ({ ...whole, entries: [each] })),
-      { ...whole, halted: 'for no reason' },
-    ].map((value) => JSON.stringify(value))
-    for (const text of texts) await assert.rejects(record.importRecord(text), { name: 'StorageError' }, text)
-  })
-
-  it('keeps the stricter of each limit in an import', async () => {
-    const recovered = async (from: number) => {
-      const record = await openRecord(new MemoryRecordFile())
-      await record.startRecovery(from * 2 ** 36)
-      await record.finishRecovery({ name: record.gap?.name ?? '', from, held: [] })
-      return record
-    }
-    for (const heights of [
-      [5, 9],
-      [9, 5],
-    ]) {
-      const [own, other] = await Promise.all(heights.map(recovered))
-      await own.importRecord(other.exportRecord())
-      assert.deepEqual(
-        [own.first, own.number, own.answersFor(10), own.answersFor(11)],
-        [9, 10 * 2 ** 36, false, true],
-      )
-    }
-    const [whole, inGap, usedElsewhere] = await Promise.all([1, 2, 3].map(recovered))
-    await inGap.startRecovery()
-    await usedElsewhere.halt('used-elsewhere')
-    const [ofWhole, ofGap] = [whole.exportRecord(), inGap.exportRecord()]
-    for (const [record, text] of [
-      [whole, ofGap],
-      [inGap, ofWhole],
-      [usedElsewhere, ofWhole],
-    ] as const) {
-      await record.importRecord(text)
-      await assert.rejects(record.signAll([commitment]), refused('gap'))
-    }
+    const gaps = [...spoiled(head.gap, ['name', 'isDecided']), { ...head.gap, unsignedFrom: -1 }]
+    const heads = [
+      ...spoiled(head, ['record', 'version', 'genesis', 'votingKey', 'number', 'kept', 'from', 'lateTo']),
+      ...gaps.map((gap) => ({ ...head, gap })),
+      { ...head, halted: 'for no reason' },
+    ]
+    const entries = [
+      ...spoiled(entry, Object.keys(entry)),
+      { ...entry, kind: 'notarize' },
+      { ...entry, signature: '*' },
+    ]
+    await open(head, entry)
+    for (const fields of [...heads.map((each) => [each, entry]), ...entries.map((each) => [head, each])])
+      await assert.rejects(open(...fields), { name: 'StorageError' }, JSON.stringify(fields))
   })
 })

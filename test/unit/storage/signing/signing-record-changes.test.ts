@@ -15,87 +15,6 @@ import {
   signatures,
 } from './signing-fixture.ts'
 
-describe('SigningRecord: moving to another machine', () => {
-  async function anExport(): Promise<string> {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(8), aVote('notarize', 8, 0), aVote('finalize', 8, 0)])
-    return record.exportRecord()
-  }
-
-  it('signs on at once after an import, and keeps what the other home signed', async () => {
-    const file = new MemoryRecordFile()
-    const record = await openRecord(file)
-    await record.importRecord(await anExport())
-
-    await nowAndAfterRestart(file, record, async (opened) => {
-      assert.deepEqual([opened.number, opened.gap, opened.halted], [3, undefined, undefined])
-      await assert.rejects(signatures(opened, aPoolCommitment(8, 6)), refused('second-commitment'))
-      await assert.rejects(signatures(opened, aVote('notarize', 8, 0, blockY)), refused('second-in-view'))
-      await assert.rejects(signatures(opened, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))
-      assert.equal((await opened.signAll([aVote('notarize', 8, 0)])).number, 3)
-    })
-  })
-
-  it('keeps the signatures of both records, and has a gap if the database knows of more', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(9), aVote('nullify', 8, 1)])
-    await record.importRecord(await anExport())
-    assert.equal(record.gap, undefined)
-    await assert.rejects(signatures(record, aPoolCommitment(9, 6)), refused('second-commitment'))
-    await assert.rejects(signatures(record, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))
-    await assert.rejects(signatures(record, aVote('finalize', 8, 1)), refused('finalize-after-nullify'))
-
-    await record.importRecord(await anExport(), 40)
-    assert.equal(record.number, 40)
-    await assert.rejects(signatures(record, aPoolCommitment(20)), refused('gap'))
-  })
-
-  it('names the highest heights in an export, for programs that read them', async () => {
-    const { commitmentHeight, voteHeight } = JSON.parse(await anExport())
-    assert.deepEqual([commitmentHeight, voteHeight], [8, 8])
-  })
-
-  it('takes its own export back', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(8)])
-    await record.halt('exported')
-    await assert.rejects(signatures(record, aPoolCommitment(9)), refused('halted'))
-    await record.importRecord(record.exportRecord())
-    assert.deepEqual([record.halted, record.gap], [undefined, undefined])
-    await record.signAll([aPoolCommitment(9)])
-  })
-
-  it('refuses a text that is no export, or of another, and stays as it was', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    const text = await anExport()
-    const unreadable = { name: 'StorageError', code: 'record-unreadable' }
-    const changed = (change: (value: Record<string, unknown>) => void) => {
-      const value = JSON.parse(text)
-      change(value)
-      return JSON.stringify(value)
-    }
-    for (const bad of [
-      '',
-      '{}',
-      '[]',
-      text.slice(1),
-      changed((value) => delete value.entries),
-      changed((value) => Object.assign(value, { kept: 2 })),
-      changed((value) => Object.assign(value, { from: '8' })),
-      changed((value) => Object.assign(value, { entries: [{}, {}, {}] })),
-      text.replace('"notarize"', '"nullify"'),
-    ]) {
-      await assert.rejects(record.importRecord(bad), unreadable, bad)
-    }
-    const other = changed((value) => Object.assign(value, { genesis: '33'.repeat(32) }))
-    await assert.rejects(record.importRecord(other), { code: 'record-of-another' })
-    const later = changed((value) => Object.assign(value, { version: 4 }))
-    await assert.rejects(record.importRecord(later), { code: 'format-too-new' })
-
-    await record.signAll([aPoolCommitment(1)])
-  })
-})
-
 describe('SigningRecord: a gap', () => {
   it('is open until something that names it closes it, also after a restart', async () => {
     const file = new MemoryRecordFile()
@@ -149,7 +68,6 @@ describe('SigningRecord: a rewrite keeps a signature that was still being writte
       record.discardCommitment(signatureOf('pool-commitment', aPoolCommitment(8).bytes)),
     'a halt': (record) => record.halt('exported'),
     'opening a gap': (record) => record.startRecovery(),
-    'an import': (record) => record.importRecord(record.exportRecord()),
   }
   for (const [name, rewrite] of Object.entries(rewrites))
     it(name, async () => {
