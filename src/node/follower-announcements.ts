@@ -3,13 +3,13 @@
 // finalizations serve a follower that is connected to a single validator, which rarely leads. They also keep a leader
 // from withholding the last block before an idle period.
 import type { SentFrame } from '../network/index.ts'
-import type { Replica, ValidatorSets } from '../replica/index.ts'
+import type { ChainReplica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Block, PublicKey } from '../types/index.ts'
 
 interface AnnouncementOptions {
   readonly network: { notifyFollowers(frames: readonly SentFrame[]): void }
-  readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & {
+  readonly replica: Pick<ChainReplica, 'onFinal' | 'bestKnownHeight'> & {
     readonly sets: Pick<ValidatorSets, 'voterAt'>
   }
   /** Identifies this node in validator sets, if it is a member. */

@@ -1,7 +1,7 @@
 // Adapters between the network and the replica. Each adapter
 // implements the interface that one side needs from the other.
 import type { Network, NetworkHandler, VerifiedFrame } from '../network/index.ts'
-import type { Replica, ValidatorSets } from '../replica/index.ts'
+import type { ChainReplica, ValidatorSets } from '../replica/index.ts'
 import type { Log, Transport } from '../replica/ports.ts'
 import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
@@ -17,7 +17,7 @@ export function createNetworkHandler(options: {
   readonly store: ChainStore
   readonly peerFile: PeerFile
   readonly log: Log
-  readonly replica: () => Replica | undefined
+  readonly replica: () => ChainReplica | undefined
   readonly clocks: Pick<ClockWatch, 'onCommitment' | 'onHeartbeat'>
   readonly presence: Pick<Presence, 'noteHeartbeat'>
   readonly delays: Pick<ValidatorDelays, 'onLateFrame' | 'onHeartbeat'>
@@ -77,7 +77,7 @@ export function peerStorage(peerFile: PeerFile): Pick<NetworkHandler, 'loadPeers
 
 /** Whether this node is a follower that missed a block. Each block is announced to followers only once, so a
  *  finalization beyond the current height means that the current height's announcement was missed. */
-function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: Replica['core']): boolean {
+function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: ChainReplica['core']): boolean {
   if (frame.kind !== 'certificate' || frame.certificate.kind !== 'finalization') return false
   return (
     frame.certificate.height > context.height &&

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { ApiServer } from '../api/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
-import type { Replica } from '../replica/index.ts'
+import type { ChainReplica } from '../replica/index.ts'
 import { toError } from '../util/errors.ts'
 import { adoptGuards } from './settings/network-guards.ts'
 import { systemClock } from './clock.ts'
@@ -66,7 +66,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 class Node implements RunningNode {
   readonly #options: NodeOptions
   readonly #parts: Parts
-  #replica: Replica | undefined
+  #replica: ChainReplica | undefined
   #network: Network | undefined
   httpAddress = ''
   internalHttpAddress: string | undefined

@@ -4,7 +4,7 @@
 // message, and the time of the call's block determines whether the deadline has passed.
 import { decodeCall, encodeAnswer, encodeMessage, setOfGenesis } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
-import type { FinalEvent, Replica } from '../replica/index.ts'
+import type { FinalEvent, ChainReplica } from '../replica/index.ts'
 import type { Clock, Log } from '../replica/ports.ts'
 import { type Committee, committeeOf, isFor, peekSealed } from '../sealed/scheme.ts'
 import type { ChainStore } from '../storage/index.ts'
@@ -15,7 +15,7 @@ export interface OpenerOptions {
   readonly genesis: Genesis
   readonly votingKey: PublicKey
   readonly open: OpeningKey
-  readonly replica: Pick<Replica, 'submit' | 'bestKnownHeight' | 'sets'>
+  readonly replica: Pick<ChainReplica, 'submit' | 'bestKnownHeight' | 'sets'>
   readonly store: Pick<ChainStore, 'readSets' | 'readServedSets'>
   readonly clock: Clock
   readonly log: Log

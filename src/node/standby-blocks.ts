@@ -2,13 +2,13 @@
 // no heartbeats, so only a block can then confirm the validators to a follower, which holds its messages until one does.
 import { type Network, outgoingGraceMs } from '../network/index.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
-import type { Replica } from '../replica/index.ts'
+import type { ChainReplica } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Presence } from './health/presence.ts'
 
 interface Chain {
   readonly network: Pick<Network, 'peerId' | 'peers' | 'confirmsValidators'>
-  readonly replica: Pick<Replica, 'head' | 'sets' | 'validator' | 'requestBlock'>
+  readonly replica: Pick<ChainReplica, 'head' | 'sets' | 'validator' | 'requestBlock'>
   readonly presence: Pick<Presence, 'relayed'>
 }
 

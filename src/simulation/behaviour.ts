@@ -2,7 +2,7 @@
 // double-sign protection, and tampers with the replica's input and output. Each behavior is one file in byzantine/,
 // and a validator may combine several.
 import type { Frame, PeerStatus, RequestName } from '../codec/index.ts'
-import type { Replica } from '../replica/index.ts'
+import type { ChainReplica } from '../replica/index.ts'
 import type { Genesis, Hash, SetLink, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
 import type { Random } from './world/random.ts'
 import type { ReplyPace } from './world/reply-pieces.ts'
@@ -25,7 +25,7 @@ export interface ByzantineTools {
   /** Whether an honest node gives it less than the full timeout as leader. */
   isDistrusted(): boolean
   /** The validator's own replica; undefined while the node is down. */
-  replica(): Replica | undefined
+  replica(): ChainReplica | undefined
   nowMs(): TimeMs
   /** Signs with the voting key, bypassing double-sign protection. */
   sign(kind: SignedKind, bytes: Uint8Array): Uint8Array

@@ -1,7 +1,7 @@
 // Composes a node's Byzantine behaviors into a pipeline, in which each transforms the previous one's output. A node
 // with none is honest.
 import type { Answers, Frame, PeerStatus, RequestName } from '../codec/index.ts'
-import type { Replica } from '../replica/index.ts'
+import type { ChainReplica } from '../replica/index.ts'
 import type { Behaviour } from './behaviour.ts'
 import type { ReplyPace } from './world/reply-pieces.ts'
 import { listOf } from './world/wire.ts'
@@ -51,7 +51,7 @@ export class Behaviours {
   }
 
   /** The replica's request handlers, with all behaviors applied. */
-  answersOf(answers: Replica['answers']): Answers {
+  answersOf(answers: ChainReplica['answers']): Answers {
     return {
       ...answers,
       status: () => this.statusOf(answers.status()),

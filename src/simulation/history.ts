@@ -1,7 +1,7 @@
 // State sync, pruning and database repair for a simulated node, using the same components as a real one. With
 // `history: eras`, it joins at the latest era when far behind, and prunes older eras. A damaged database is rebuilt
 // from its own blocks.
-import { type AnySigning, LastResort, StateSync, Pruning, type Replica } from '../replica/index.ts'
+import { type AnySigning, LastResort, StateSync, Pruning, type ChainReplica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
 import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
@@ -73,7 +73,7 @@ export class SimulatedHistory {
   /** Starts state sync and pruning. @param options.onJoined called when the process must restart. */
   start(options: {
     readonly genesis: Genesis
-    readonly replica: Replica
+    readonly replica: ChainReplica
     readonly store: ChainStore
     readonly old: OldDatabase | undefined
     readonly signing: AnySigning | undefined

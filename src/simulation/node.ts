@@ -5,7 +5,7 @@ import type { RequestName } from '../codec/index.ts'
 import { protocolNumber } from '../codec/index.ts'
 import { type SigningKind, signingInput } from '../crypto/native/index.ts'
 import type { References } from '../network/inbound.ts'
-import type { AnySigning, Replica, Submission } from '../replica/index.ts'
+import type { AnySigning, ChainReplica, Submission } from '../replica/index.ts'
 import {
   type ChainStore,
   readRecord,
@@ -126,7 +126,7 @@ export class SimulatedNode implements Machine {
   }
 
   /** Undefined while the node is down or starting. */
-  get replica(): Replica | undefined {
+  get replica(): ChainReplica | undefined {
     return this.#process?.replica
   }
 

@@ -8,7 +8,7 @@ import type { AnySigning, FinalEvent } from '../replica/index.ts'
 import {
   internalError,
   openStateTrie,
-  Replica,
+  ChainReplica,
   type ReplicaOptions,
   type ReplicaSettings,
   SharedSigning,
@@ -141,7 +141,7 @@ export class SimulatedProcess {
   guard: Guard | undefined
   readonly #options: ProcessOptions
   #isAlive = true
-  #replica: Replica | undefined
+  #replica: ChainReplica | undefined
   #store: ChainStore | undefined
   #signing: AnySigning | undefined
   #leaveSigner: () => void = () => undefined
@@ -156,7 +156,7 @@ export class SimulatedProcess {
   }
 
   /** Undefined while the process is starting. */
-  get replica(): Replica | undefined {
+  get replica(): ChainReplica | undefined {
     return this.#replica
   }
 
@@ -219,7 +219,7 @@ export class SimulatedProcess {
       schedule: (delayMs: number, action: () => void) => this.#after(delayMs, action),
     }
     const onFatal = (error: unknown) => this.#fail(error)
-    const replica = await Replica.open({
+    const replica = await ChainReplica.open({
       genesis,
       sets,
       settings,

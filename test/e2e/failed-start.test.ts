@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { makeTestnet } from '../../src/home/testnet.ts'
-import { Replica } from '../../src/replica/replica.ts'
+import { ChainReplica } from '../../src/replica/replica.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { aLocalNetwork, startLocalNode } from '../support/local-network.ts'
 import { diseq } from '../support/operators.ts'
@@ -26,9 +26,9 @@ for (const [moment, failAfterStart] of [
     )
     const [{ home, http }] = testnet.nodes as [(typeof testnet.nodes)[number]]
     const failure = new Error('the disk is gone')
-    const { open } = Replica
-    t.mock.method(Replica, 'open', async (options: Parameters<typeof open>[0]) => {
-      const replica = await open.call(Replica, options)
+    const { open } = ChainReplica
+    t.mock.method(ChainReplica, 'open', async (options: Parameters<typeof open>[0]) => {
+      const replica = await open.call(ChainReplica, options)
       const start = replica.start.bind(replica)
       replica.start = async () => {
         if (failAfterStart) await start()
@@ -46,8 +46,8 @@ for (const [moment, failAfterStart] of [
 test('a part that never stops does not keep a node from ending', async (t) => {
   const network = await aLocalNetwork(t, { validators: 1 })
   const held = Promise.withResolvers<void>()
-  const { stop } = Replica.prototype
-  t.mock.method(Replica.prototype, 'stop', async function hang(this: Replica) {
+  const { stop } = ChainReplica.prototype
+  t.mock.method(ChainReplica.prototype, 'stop', async function hang(this: ChainReplica) {
     await held.promise
     await stop.call(this)
   })

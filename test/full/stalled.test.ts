@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
 import { Requests } from '../../src/network/requests/requests.ts'
-import { Replica, Signing } from '../../src/replica/index.ts'
+import { ChainReplica, Signing } from '../../src/replica/index.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -24,10 +24,14 @@ function withholding(kind: 'pool-commitment' | 'vote'): (t: TestContext) => void
 }
 
 function losingBatches(t: TestContext): void {
-  const { onFrame } = Replica.prototype
-  t.mock.method(Replica.prototype, 'onFrame', function (this: Replica, ...args: Parameters<typeof onFrame>) {
-    if (args[0].kind !== 'batch') onFrame.apply(this, args)
-  })
+  const { onFrame } = ChainReplica.prototype
+  t.mock.method(
+    ChainReplica.prototype,
+    'onFrame',
+    function (this: ChainReplica, ...args: Parameters<typeof onFrame>) {
+      if (args[0].kind !== 'batch') onFrame.apply(this, args)
+    },
+  )
   const { ask } = Requests.prototype
   t.mock.method(Requests.prototype, 'ask', async function* (this: Requests, ...args: Parameters<typeof ask>) {
     if (args[0].name !== 'batches') yield* ask.apply(this, args)

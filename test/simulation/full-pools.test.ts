@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { decodeBatch, encodeBatchBody, encodeFrame, releaseOf, trailerOf } from '../../src/codec/index.ts'
 import { sha256, signingInput } from '../../src/crypto/native/index.ts'
-import { Replica } from '../../src/replica/index.ts'
+import { ChainReplica } from '../../src/replica/index.ts'
 import type { MakeBehaviour } from '../../src/simulation/behaviour.ts'
 import { behaviourFactories } from '../../src/simulation/byzantine/index.ts'
 import { identityOf } from '../../src/simulation/schemes.ts'
@@ -14,7 +14,7 @@ const large = (timestamp: number) => ({ timestamp, data: new Uint8Array(42_000) 
 /** A Byzantine validator gives each of the others its own batches, and then falls silent. In these pools, a large batch
  *  fits once in its author's partition, and in no other. `lastMs` is the time of the last block. */
 async function split(t: TestContext, requestsFor) {
-  const open = t.mock.method(Replica, 'open')
+  const open = t.mock.method(ChainReplica, 'open')
   const splitter: MakeBehaviour = ({ self, genesis, after }) => {
     const identity = identityOf(self)
     const { limits, hash: genesisHash } = genesis

@@ -3,7 +3,7 @@ import type { BlocksRequest } from '../../src/codec/index.ts'
 import assert from 'node:assert/strict'
 import { loadConfig } from '../../src/home/config.ts'
 import { systemClock } from '../../src/node/clock.ts'
-import { Replica, type ReplicaOptions, ValidatorSets } from '../../src/replica/index.ts'
+import { ChainReplica, type ReplicaOptions, ValidatorSets } from '../../src/replica/index.ts'
 import { ChainStore } from '../../src/storage/index.ts'
 import type { PeerId, PublicKey } from '../../src/types/index.ts'
 import { askBy } from './ask-by.ts'
@@ -24,7 +24,7 @@ export async function aFollower(
   const store = options.store ?? (await ChainStore.open({ store: new MemoryStore(), genesis }))
   const failures: unknown[] = []
   const reports: string[] = []
-  const replica = await Replica.open({
+  const replica = await ChainReplica.open({
     genesis,
     sets: await ValidatorSets.of(genesis, store, options.checkpoint),
     settings: loadConfig({ home: 'none', flags: {}, env: {} }),

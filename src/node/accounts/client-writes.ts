@@ -3,12 +3,12 @@ import type { Accounts, Write } from '../../accounts/index.ts'
 import type { ApiPorts, Submission } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import { isReserved } from '../../sequencing/index.ts'
 import type { Message } from '../../types/index.ts'
 
 type Ports = Pick<ApiPorts, 'submitMessages' | 'messageStates'>
-type Head = Pick<Replica['head'], 'state'>
+type Head = Pick<ChainReplica['head'], 'state'>
 
 /** Wraps `ports.submitMessages`. Reserved messages are exempt: the node accepts only valid ones, which validators have
  *  signed. */

@@ -3,7 +3,7 @@
 import type { ApiPorts, SubmitRefusal, WarningView } from '../../api/index.ts'
 import { peerIdOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import type { Parts } from '../parts.ts'
 
@@ -47,7 +47,7 @@ export class WriteWatch {
 
 /** Watches until the node stops. */
 export function watchWrites(
-  replica: Replica,
+  replica: ChainReplica,
   ports: Pick<ApiPorts, 'readiness' | 'progress'>,
   { peerId, parts }: { readonly peerId: PeerId; readonly parts: Parts },
 ): WriteWatch {
@@ -70,7 +70,7 @@ export function watchWrites(
   return watch
 }
 
-function oldestOwn({ mempool }: Replica): TimeMs | undefined {
+function oldestOwn({ mempool }: ChainReplica): TimeMs | undefined {
   for (const { isPinned, receivedAt } of mempool.inOrder()) if (isPinned) return receivedAt
   return undefined
 }

@@ -14,7 +14,7 @@ import {
 import { type PeerStatus, protocolNumber } from '../../codec/index.ts'
 import { leaderOf } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { AnySigning, Replica } from '../../replica/index.ts'
+import type { AnySigning, ChainReplica } from '../../replica/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import type { StateTrie } from '../../trie/index.ts'
 import type { Genesis, PeerId, Vote } from '../../types/index.ts'
@@ -47,7 +47,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly genesis: Genesis
   readonly genesisText: string
   readonly validatorName?: string
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly network: Network
   readonly store: ChainStore
   readonly trie: Pick<StateTrie, 'search'>
@@ -310,7 +310,7 @@ function textOf(proof: object | undefined): string | undefined {
   return proof === undefined ? undefined : JSON.stringify(proof)
 }
 
-function commitmentsView({ core }: Replica): CommitmentsView {
+function commitmentsView({ core }: ChainReplica): CommitmentsView {
   const votes: Vote[] = []
   for (const view of core.views.values()) {
     votes.push(...view.notarizes.values(), ...view.nullifies.values(), ...view.finalizes.values())
@@ -319,7 +319,7 @@ function commitmentsView({ core }: Replica): CommitmentsView {
 }
 
 interface OperatorSources {
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly network: Network
   readonly disk: Pick<Disks, 'forecast'>
   /** A logger whose level may be changed. */

@@ -1,14 +1,14 @@
 // Implements the API's port for the attestations that Ethereum contracts verify.
 import type { ApiPorts } from '../../api/index.ts'
 import { type AttestSubject, attestingThreshold, encodeHeader } from '../../codec/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 
 export function attestationPorts({
   replica,
   store,
 }: {
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly store: ChainStore
 }): Pick<ApiPorts, 'attestations' | 'rangeAttestations' | 'attesters'> {
   const attested = async <Facts>(subject: AttestSubject, facts: Facts) => {

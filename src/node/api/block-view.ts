@@ -1,6 +1,6 @@
 // Implements the API's ports for final blocks and their messages.
 import type { ApiPorts, BlockView, MessageState, NamespacePort, UsagePort } from '../../api/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import type { BlockId, Genesis, Height, MessageId } from '../../types/index.ts'
@@ -12,7 +12,7 @@ import type { ProofMaker } from '../proofs/proof-maker.ts'
 
 interface BlockOptions {
   readonly genesis: Genesis
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly store: ChainStore
   readonly namespaces: NamespaceIndex
   readonly heights: HeightLog

@@ -1,19 +1,19 @@
 // Reports on validator sets: the set at a height, the height at which this node joins or leaves, and when an outgoing
 // validator can be shut down (protocol S12).
 import type { MembershipView, ValidatorSetView } from '../../api/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 
 export interface MembershipSources {
-  readonly sets: Pick<Replica['sets'], 'newest' | 'newestFrom' | 'indexOf' | 'leftAt'>
-  readonly votingKey: Parameters<Replica['sets']['indexOf']>[0]
+  readonly sets: Pick<ChainReplica['sets'], 'newest' | 'newestFrom' | 'indexOf' | 'leftAt'>
+  readonly votingKey: Parameters<ChainReplica['sets']['indexOf']>[0]
   /** Whether it is a validator at the next height. */
   readonly isValidator: boolean
   readonly finalHeight: Height
-  readonly leaving: Replica['leaving']
+  readonly leaving: ChainReplica['leaving']
   /** Set while Ethereum contracts still need this node's signature. */
-  readonly handover?: Replica['attesting']['lists']['handover']
+  readonly handover?: ChainReplica['attesting']['lists']['handover']
 }
 
 /** Returns undefined if the node remains a validator, or never was one. */
@@ -41,7 +41,7 @@ export function membershipOf(sources: MembershipSources): MembershipView | undef
   return { state: 'left', from, mayStop: leaving.mayStop, reason: reasonOf(leaving) }
 }
 
-function reasonOf({ from, power, needed, waiting, mayStop }: NonNullable<Replica['leaving']>): string {
+function reasonOf({ from, power, needed, waiting, mayStop }: NonNullable<ChainReplica['leaving']>): string {
   const left = 'is no longer a validator'
   if (mayStop) return `${left} and can be shut down`
   if (power < needed) return `${left}; keep it running until enough validators have block ${from - 1}`

@@ -1,12 +1,12 @@
 // Implements the API's mempool ports: pending messages and notifications of new ones.
 import type { ApiPorts, PoolMessage, PoolView } from '../../api/index.ts'
 import { isTrailer } from '../../codec/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { BatchId, MessageId, ValidatorIndex } from '../../types/index.ts'
 import { atOnce, endsStep, paced, type Steps } from '../../util/steps.ts'
 
 interface PoolOptions {
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly poolMaxBytes: number
 }
 
@@ -60,7 +60,7 @@ function* poolSteps({ replica, poolMaxBytes }: PoolOptions, limit: number): Step
 }
 
 /** The messages of a batch that has just entered the pool. */
-function pendingOf({ mempool }: Replica, batchId: BatchId): PoolMessage[] {
+function pendingOf({ mempool }: ChainReplica, batchId: BatchId): PoolMessage[] {
   const batch = mempool.get(batchId)
   if (batch === undefined) return []
   const receivedAt = Date.now()
@@ -70,7 +70,7 @@ function pendingOf({ mempool }: Replica, batchId: BatchId): PoolMessage[] {
   })
 }
 
-function listersIn({ commitments }: Replica['core'], id: BatchId): ValidatorIndex[] {
+function listersIn({ commitments }: ChainReplica['core'], id: BatchId): ValidatorIndex[] {
   return [...commitments.values()].flatMap(({ validator, entries }) =>
     entries.some(({ batchId }) => batchId === id) ? [validator] : [],
   )

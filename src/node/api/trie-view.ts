@@ -3,7 +3,7 @@ import type { ApiPorts } from '../../api/index.ts'
 import { isTrailer } from '../../codec/index.ts'
 import { sha256, toHex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import {
   type Hasher,
@@ -17,7 +17,7 @@ import type { Batch, BatchId, Message } from '../../types/index.ts'
 import { leafData } from '../proofs/proof-data.ts'
 
 interface TrieOptions {
-  readonly replica: Pick<Replica, 'head' | 'onFinal'>
+  readonly replica: Pick<ChainReplica, 'head' | 'onFinal'>
   readonly trie: Pick<StateTrie, 'search'>
   readonly store: ChainStore
   readonly pendingKeys: PendingKeys

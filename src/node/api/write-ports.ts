@@ -1,12 +1,12 @@
 // Implements the API's ports for writers. A node that may be behind refuses what it cannot judge (protocol CL7).
 import { type ApiPorts, isLoopback, type Submission, type SubmitRefusal } from '../../api/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
 import { nearTipMaxOf, type SyncStatus } from '../health/sync-status.ts'
 
 interface WriteSources {
-  readonly replica: Pick<Replica, 'sets' | 'head' | 'bestKnownHeight' | 'mempool' | 'submit'>
+  readonly replica: Pick<ChainReplica, 'sets' | 'head' | 'bestKnownHeight' | 'mempool' | 'submit'>
   /** Whether the node may skip blocks (protocol E8). */
   readonly usesStateSync: boolean
   readonly growth?: () => { readonly blocksPerDay?: number | undefined }

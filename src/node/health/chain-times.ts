@@ -1,11 +1,11 @@
 // The time of the oldest stored block, and the current block rate. Both come from headers, so they are right from the
 // start. They are read in the background, so that a status request never waits for the disk.
-import { behindMax, type Replica } from '../../replica/index.ts'
+import { behindMax, type ChainReplica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height, TimeMs } from '../../types/index.ts'
 
 interface ChainTimesOptions {
-  readonly replica: Pick<Replica, 'head' | 'bestKnownHeight'>
+  readonly replica: Pick<ChainReplica, 'head' | 'bestKnownHeight'>
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader'>
   readonly nowMs: () => TimeMs
 }

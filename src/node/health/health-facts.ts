@@ -8,7 +8,7 @@ import type {
   WarningView,
 } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf, attesterProblem } from './alarms.ts'
 import { awaitedOf, healthOf } from './health.ts'
@@ -18,7 +18,7 @@ import type { HeightLog } from './height-log.ts'
 import type { Presence } from './presence.ts'
 
 export interface HealthSources {
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly network: Network
   readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
@@ -112,12 +112,15 @@ function attesterProblemAt({ replica, network }: HealthSources): string | undefi
 }
 
 /** How long messages have been pending without a new block; 0 if none are pending. */
-export function waitingMsOf({ mempool, head }: Pick<Replica, 'mempool' | 'head'>, nowMs: number): number {
+export function waitingMsOf(
+  { mempool, head }: Pick<ChainReplica, 'mempool' | 'head'>,
+  nowMs: number,
+): number {
   const [oldest] = mempool.oldest(1)
   return oldest === undefined ? 0 : Math.max(0, nowMs - Math.max(oldest.receivedAt, head.state.time))
 }
 
-function awaitedAt(replica: Replica): string {
+function awaitedAt(replica: ChainReplica): string {
   const { set, thresholds } = replica.sets.next
   return awaitedOf({
     core: replica.core,
@@ -128,6 +131,6 @@ function awaitedAt(replica: Replica): string {
 }
 
 /** A validator's name for people. */
-function nameIn({ sets }: Pick<Replica, 'sets'>, validator: ValidatorIndex): string {
+function nameIn({ sets }: Pick<ChainReplica, 'sets'>, validator: ValidatorIndex): string {
   return sets.newest.set.validators[validator]?.name || `validator ${validator}`
 }

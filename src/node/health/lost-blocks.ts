@@ -2,12 +2,12 @@
 // has lost its latest writes, or it is a standby that missed them. Clients may have been told that the messages in those
 // blocks are final, so until the blocks arrive the node is not ready, and never reports something as absent.
 import type { SubmitRefusal } from '../../api/index.ts'
-import { type AnySigning, areQuorum, type Replica } from '../../replica/index.ts'
+import { type AnySigning, areQuorum, type ChainReplica } from '../../replica/index.ts'
 import type { OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 
 interface LostBlocksSources {
-  readonly replica: Pick<Replica, 'head' | 'sets' | 'validator' | 'bestKnownHeight'>
+  readonly replica: Pick<ChainReplica, 'head' | 'sets' | 'validator' | 'bestKnownHeight'>
   readonly old: Pick<OldDatabase, 'tip'> | undefined
   readonly signing:
     | Pick<AnySigning, 'entries' | 'gap' | 'halted' | 'votedHeight' | 'unseenBlockHeight' | 'isRecordOld'>

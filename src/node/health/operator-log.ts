@@ -4,7 +4,7 @@
 import type { AlarmView, ApiPorts, HealthView } from '../../api/index.ts'
 import { isHeightStarted } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { Clock, Log } from '../../replica/ports.ts'
 import type { Genesis, Height, ValidatorIndex, View } from '../../types/index.ts'
 import { verdictOf } from '../../util/verdict.ts'
@@ -250,7 +250,7 @@ export class OperatorLog {
 
 interface WatchedNode {
   readonly genesis: Genesis
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly network: Network
   readonly ports: Pick<ApiPorts, 'readiness' | 'status' | 'validators'>
   readonly warnings: () => NodeSnapshot['warnings']

@@ -2,7 +2,7 @@
 // validators' status is inferred from recent blocks.
 import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
-import { type AnySigning, areQuorum, needsAll, othersOf, type Replica } from '../../replica/index.ts'
+import { type AnySigning, areQuorum, needsAll, othersOf, type ChainReplica } from '../../replica/index.ts'
 import { isDecidedAt } from '../../storage/index.ts'
 import type { Height, Validator, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -14,7 +14,7 @@ import { blocksBehind, forkedAt, releaseProblem } from './sync-status.ts'
 
 export interface SigningSources {
   readonly replica: Pick<
-    Replica,
+    ChainReplica,
     | 'head'
     | 'sets'
     | 'bestKnownHeight'

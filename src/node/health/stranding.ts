@@ -3,7 +3,7 @@
 // peer can make a healthy node refuse writes.
 import type { Readiness, SubmitRefusal } from '../../api/index.ts'
 import type { NodeConfig } from '../../home/options.ts'
-import { areQuorum, behindMax, othersOf, type Replica } from '../../replica/index.ts'
+import { areQuorum, behindMax, othersOf, type ChainReplica } from '../../replica/index.ts'
 import type { Clock, Log, Transport } from '../../replica/ports.ts'
 import { isErasBehind } from '../../sequencing/index.ts'
 import type { Height } from '../../types/index.ts'
@@ -11,7 +11,7 @@ import { LagWatch } from './sync-status.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 
 interface StrandingOptions {
-  readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'statusOf' | 'validator'>
+  readonly replica: Pick<ChainReplica, 'head' | 'sets' | 'bestKnownHeight' | 'statusOf' | 'validator'>
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask'>
   readonly history: NodeConfig['history']
   readonly lost: Pick<LostBlocks, 'isRebuilding'>

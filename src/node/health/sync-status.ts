@@ -4,7 +4,7 @@ import type { NotReadyCode, Readiness, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import type { Network } from '../../network/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
-import { type AnySigning, behindMax, type Replica } from '../../replica/index.ts'
+import { type AnySigning, behindMax, type ChainReplica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import { Progress } from '../../util/progress.ts'
 import type { DiskStall } from './disk-stall.ts'
@@ -13,7 +13,7 @@ import type { Presence } from './presence.ts'
 
 type NotReady = Extract<Readiness, { isReady: false }>
 
-interface SyncFacts extends Pick<Replica['sets']['newest'], 'powers' | 'thresholds'> {
+interface SyncFacts extends Pick<ChainReplica['sets']['newest'], 'powers' | 'thresholds'> {
   readonly height: Height
   readonly bestKnownHeight: Height
   /** The length of an era; 0 on a chain without eras. */
@@ -124,7 +124,7 @@ function isNearTip(facts: SyncFacts): boolean {
 interface ReadinessSources {
   /** `sets`: the newest set is used, since a lagging node's current set may contain only former validators. */
   readonly replica: Pick<
-    Replica,
+    ChainReplica,
     'sets' | 'anchor' | 'bestKnownHeight' | 'head' | 'synchrony' | 'claimedHeights'
   >
   readonly network: Pick<Network, 'peers'>
@@ -174,7 +174,7 @@ function faultOf({ replica, stall, stranding, lost }: ReadinessSources): NotRead
 }
 
 /** Defined while the node follows the hash links from its anchor, the block that it trusts (protocol R2). */
-function anchorProblem({ anchor, head }: Pick<Replica, 'anchor' | 'head'>): string | undefined {
+function anchorProblem({ anchor, head }: Pick<ChainReplica, 'anchor' | 'head'>): string | undefined {
   if (anchor.isTied && anchor.reachedHeight <= head.state.height + 1) return undefined
   return `catching up: needs a peer that has the chain of its trusted block ${anchor.height}, to verify the headers from block ${anchor.reachedHeight} down`
 }
@@ -195,7 +195,9 @@ export function forkedAt(height: Height): string {
 }
 
 /** Warns if this release does not support the chain's current or scheduled protocol (protocol U4). */
-export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules'>): WarningView | undefined {
+export function releaseProblem({
+  newerRules,
+}: Pick<ChainReplica['sets'], 'newerRules'>): WarningView | undefined {
   if (newerRules === undefined) return undefined
   const { from, protocol, known } = newerRules
   const reason = `the chain uses protocol ${protocol} from height ${from}, but this release supports only up to protocol ${known}; install the latest release and restart this node`
@@ -203,7 +205,7 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
 }
 
 /** Number of blocks by which this node lags `bestKnownHeight`; 0 if it is keeping up. */
-export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
+export function blocksBehind(replica: Pick<ChainReplica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0
 }
@@ -231,7 +233,7 @@ export class LagWatch {
 }
 
 interface ProgressSources {
-  readonly replica: Pick<Replica, 'anchor' | 'bestKnownHeight' | 'head'>
+  readonly replica: Pick<ChainReplica, 'anchor' | 'bestKnownHeight' | 'head'>
   readonly lost: Pick<LostBlocks, 'height'>
 }
 

@@ -3,7 +3,13 @@ import { rm } from 'node:fs/promises'
 import { type History, retentionMsOf } from '../../home/history-option.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import type { Network } from '../../network/index.ts'
-import { LastResort, StateSync, type StateSyncOptions, Pruning, type Replica } from '../../replica/index.ts'
+import {
+  LastResort,
+  StateSync,
+  type StateSyncOptions,
+  Pruning,
+  type ChainReplica,
+} from '../../replica/index.ts'
 import { Bookmark, type ChainStore, LevelStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
@@ -24,7 +30,7 @@ interface HistoryOptions
   readonly home: string
   readonly history: History
   readonly network: Network
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly store: ChainStore
   /** Called when state sync has completed its database. The node must then stop. */
   readonly onJoined: (joined: JoinedEra) => void

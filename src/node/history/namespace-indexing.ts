@@ -1,6 +1,6 @@
 // Runs the namespace index's work in the background: building, flushing and pruning.
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import { Progress } from '../../util/progress.ts'
@@ -20,7 +20,7 @@ export function indexNamespaces({
 }: {
   readonly index: NamespaceIndex
   readonly store: Pick<ChainStore, 'tip' | 'firstHeight' | 'repairs'>
-  readonly replica: Pick<Replica, 'onFinal'>
+  readonly replica: Pick<ChainReplica, 'onFinal'>
   readonly log: Log
 }): () => Promise<void> {
   const stopping = new AbortController()

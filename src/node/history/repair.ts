@@ -5,7 +5,7 @@
 import { rename, rm, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { homePaths } from '../../home/home.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   type ChainStore,
@@ -148,7 +148,7 @@ export async function openOldDatabase(options: {
 interface RebuildEnd {
   readonly path: string
   readonly store: Pick<ChainStore, 'tip' | 'recordedIdAt'>
-  readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'>
+  readonly replica: Pick<ChainReplica, 'onFinal' | 'bestKnownHeight'>
   /** The last block that the node is known to have had, from the old database and its signing record. */
   readonly hadHeight: Height
   readonly hasPeer: () => boolean

@@ -15,7 +15,7 @@ import type { SetRules } from '../../codec/index.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import { powerOf } from '../../quorum/index.ts'
-import type { FinalEvent, Replica } from '../../replica/index.ts'
+import type { FinalEvent, ChainReplica } from '../../replica/index.ts'
 import { fileSizesIn, type Repairs } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import { memoryView } from '../memory-limit.ts'
@@ -33,7 +33,7 @@ import type { OnWrite } from './timed-storage.ts'
 /** Sources that are read at each scrape. */
 interface MetricsSources {
   readonly genesis: Genesis
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly network: Network
   readonly accounts: Pick<Accounts, 'all'>
   readonly store: { readonly repairs: Pick<Repairs, 'counts'> }

@@ -4,7 +4,7 @@ import type { Accounts } from '../../accounts/index.ts'
 import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { type Guards, type Network, parseAddress } from '../../network/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { OpenHome } from '../open-home.ts'
 
@@ -52,7 +52,7 @@ export function isGuarded(guard: Guard, { met, powerOf, faultyMax, hosts, isDepe
 
 interface StartingNode {
   readonly network: Network
-  readonly replica: Replica
+  readonly replica: ChainReplica
   readonly accounts: Accounts
   readonly isReady: () => boolean
 }
@@ -128,7 +128,7 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
 
 /** A node without blocks may meet only the peers that its operator named: a follower its bootstrap peer, a validator its
  *  sentries. */
-function hostsOf({ config }: OpenHome, { validator }: Replica): PeerId[] {
+function hostsOf({ config }: OpenHome, { validator }: ChainReplica): PeerId[] {
   const addresses = [...config.persistentPeers, ...(validator === undefined ? config.bootstrap : [])]
   return addresses.flatMap((address) => parseAddress(address)?.peer ?? [])
 }

@@ -2,7 +2,7 @@
 // reports them to the operator.
 import type { SynchronyView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { Replica, ValidatorSets } from '../../replica/index.ts'
+import type { ChainReplica, ValidatorSets } from '../../replica/index.ts'
 import { ForkFile } from '../../storage/index.ts'
 import type { Genesis, ValidatorIndex } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
@@ -14,7 +14,7 @@ interface NodeSynchronyOptions {
   /** This validator's index at the next height; undefined if it has no voting power there. */
   readonly self: () => ValidatorIndex | undefined
   readonly network: () => Network | undefined
-  readonly replica: () => Replica | undefined
+  readonly replica: () => ChainReplica | undefined
   /** File in which forks are persisted. */
   readonly path: string
 }
@@ -65,7 +65,7 @@ export class NodeSynchrony {
   }
 
   /** Options to pass to the replica. */
-  get ports(): Pick<Parameters<typeof Replica.open>[0], 'forks' | 'reachesQuorum'> {
+  get ports(): Pick<Parameters<typeof ChainReplica.open>[0], 'forks' | 'reachesQuorum'> {
     return {
       forks: { known: this.#known, save: (forks) => this.#file.save(forks) },
       reachesQuorum: () => this.delays.reachesQuorum,

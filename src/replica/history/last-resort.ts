@@ -3,12 +3,12 @@
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import { askForBlock, askPeer, requireWhole } from '../peers/asking.ts'
 import type { Clock } from '../ports.ts'
-import type { Replica } from '../replica.ts'
+import type { ChainReplica } from '../replica.ts'
 import type { EraJoinOptions } from '../sync/era-join.ts'
 import { Pauses } from './pauses.ts'
 
 interface LastResortOptions extends Pick<EraJoinOptions, 'transport' | 'verifier' | 'log'> {
-  readonly replica: Pick<Replica, 'head' | 'anchor' | 'statusOf'>
+  readonly replica: Pick<ChainReplica, 'head' | 'anchor' | 'statusOf'>
   readonly clock: Clock
   /** Whether the node's blocks are in a damaged database, from which it is rebuilding. */
   readonly isRepairing: boolean

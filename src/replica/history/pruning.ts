@@ -4,13 +4,13 @@ import { type ChainStore, isDamage } from '../../storage/index.ts'
 import type { KeptFrom } from '../../types/index.ts'
 import { Progress } from '../../util/progress.ts'
 import type { Clock, Log } from '../ports.ts'
-import type { Replica } from '../replica.ts'
+import type { ChainReplica } from '../replica.ts'
 import type { AgeRecord } from './block-ages.ts'
 import { Pauses } from './pauses.ts'
 import { Retention } from './retention.ts'
 
 interface PruningOptions {
-  readonly replica: Pick<Replica, 'head' | 'onFinal'>
+  readonly replica: Pick<ChainReplica, 'head' | 'onFinal'>
   readonly store: Pick<ChainStore, 'firstHeight' | 'prune' | 'readHeader'>
   readonly clock: Clock
   /** Blocks of this period are kept in addition to the last two eras. */

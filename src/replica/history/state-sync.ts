@@ -6,7 +6,7 @@ import { eraLeadBlocks, eraStart, isErasBehind } from '../../sequencing/index.ts
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
-import type { Replica } from '../replica.ts'
+import type { ChainReplica } from '../replica.ts'
 import { areQuorum } from '../signing/recovery-decision.ts'
 import type { AnySigning } from '../signing/signing.ts'
 import { withDisk } from '../sync/disk-source.ts'
@@ -19,7 +19,7 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'o
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<
-    Replica,
+    ChainReplica,
     'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'validator' | 'pauseSync'
   >
   readonly signing: Pick<AnySigning, 'halted'> | undefined

@@ -1,6 +1,6 @@
 // Checks bounded memory (invariant 8), as far as it is observable: a node's state for the current height stays
 // bounded.
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { CheckContext } from './context.ts'
 
 /** The bounds in consensus/state.ts, deliberately duplicated so that a change there is noticed. */
@@ -20,7 +20,11 @@ export class BoundsCheck {
     return this.#checkedCount
   }
 
-  onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
+  onPoll(
+    node: number,
+    replica: ChainReplica,
+    limits: { poolMaxBatches: number; poolMaxBytes: number },
+  ): void {
     const { core, mempool } = replica
     const validators = this.#context.sets.keysAt(Number.MAX_SAFE_INTEGER).length
     this.#checkedCount += 1

@@ -1,7 +1,7 @@
 // Runs all invariant checks of a simulation, and counts how often each was evaluated.
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { BlockId, Height, ValidatorIndex } from '../../types/index.ts'
 import type { SignatureLog } from '../signature-log.ts'
 import { AgreementCheck } from './agreement.ts'
@@ -204,7 +204,11 @@ export class Checks {
     this.#order.onJoined(node)
   }
 
-  onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
+  onPoll(
+    node: number,
+    replica: ChainReplica,
+    limits: { poolMaxBatches: number; poolMaxBytes: number },
+  ): void {
     this.#bounds.onPoll(node, replica, limits)
     const isAtTip = replica.head.state.height >= this.agreement.height
     this.#authenticity.onNewestSet(node, replica.sets.newest.set, isAtTip)

@@ -13,7 +13,7 @@ import {
 } from '../../codec/index.ts'
 import { leaderOf } from '../../consensus/index.ts'
 import { type SigningKind, sha256, sha256Hex, signingInput, vrfInput } from '../../crypto/native/index.ts'
-import { BlockExecution, type Replica } from '../../replica/index.ts'
+import { BlockExecution, type ChainReplica } from '../../replica/index.ts'
 import { messageOfSetChange } from '../../sequencing/index.ts'
 import type { Batch, BatchId, Hash, Message, SetPlan, ValidatorSet } from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
@@ -39,7 +39,7 @@ export function holdsQuorum(holds: Holds, { validators }: ValidatorSet, { genesi
 export class BlockWriter {
   readonly #common: Common
   readonly #holds: Holds
-  readonly #head: Replica['head']
+  readonly #head: ChainReplica['head']
   readonly #execution: BlockExecution
   #batches = new Map<BatchId, Batch>()
 

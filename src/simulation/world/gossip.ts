@@ -5,7 +5,7 @@ import { type Frame, frameKindOf } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { OnlineValidators } from '../../network/inbound.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
-import type { Replica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import { Random } from './random.ts'
@@ -53,7 +53,7 @@ const heartbeat = { intervalMs: 2_000, ageMaxMs: 60_000, offlineAfterMs: 8_000, 
 
 export class Gossip {
   readonly #options: GossipOptions
-  readonly #routers = new WeakMap<Replica, Router>()
+  readonly #routers = new WeakMap<ChainReplica, Router>()
 
   constructor(options: GossipOptions) {
     this.#options = options
@@ -99,7 +99,7 @@ export class Gossip {
     return [...peers].flatMap((peer) => node.replica?.sets.members.get(peer) ?? [])
   }
 
-  #heartbeatOf(author: SimulatedNode, replica: Replica): GossipMessage {
+  #heartbeatOf(author: SimulatedNode, replica: ChainReplica): GossipMessage {
     const { scheduler } = this.#options
     const [{ peerId }, time] = [author, author.nowMs()]
     const { finalHeight } = author.behaviours.statusOf(replica.answers.status())
@@ -178,7 +178,7 @@ export class Gossip {
     return router
   }
 
-  #createRouter(node: SimulatedNode, replica: Replica): Router {
+  #createRouter(node: SimulatedNode, replica: ChainReplica): Router {
     const { seed, scheduler, connectedTo } = this.#options
     const { sets } = replica
     const heardMs = new Map<PeerId, number>()

@@ -18,7 +18,7 @@ import { readRequestFile, requestFileOf } from '../../../src/membership/files.ts
 import { topicOf } from '../../../src/network/frames/topics.ts'
 import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
 import { createNode } from '../../../src/network/transport/libp2p.ts'
-import { Replica, Signing } from '../../../src/replica/index.ts'
+import { ChainReplica, Signing } from '../../../src/replica/index.ts'
 import type { BlockId } from '../../../src/types/index.ts'
 import { setAccounts } from '../accounts.ts'
 import { succeeds } from '../backups.ts'
@@ -467,7 +467,7 @@ const bugs: Scene<{ readonly node: NodeHttp }> = {
       alert: 'DiseqServerErrors',
       when: 'a route throws',
       provoke: async ({ node }, t) => {
-        t.mock.method(Replica.prototype, 'submit', () => assert.fail('a bug'))
+        t.mock.method(ChainReplica.prototype, 'submit', () => assert.fail('a bug'))
         assert.equal((await post(node)).status, 500)
       },
     },

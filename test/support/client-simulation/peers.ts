@@ -1,7 +1,7 @@
 // What libp2p tells a real node of its peers, on which its readiness depends: a status when a connection opens, then
 // heartbeats, and whether a connection has fallen silent.
 import { heartbeatIntervalMs, type Network } from '../../../src/network/index.ts'
-import type { Replica } from '../../../src/replica/index.ts'
+import type { ChainReplica } from '../../../src/replica/index.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { Chain } from './chain.ts'
 
@@ -15,11 +15,11 @@ const tickMs = 500
 const silentMs = 15_000
 
 /** Runs until the replica's process dies. @returns a stand-in for `Network.peers`. */
-export function watchPeers(chain: Chain, node: SimulatedNode, replica: Replica): () => Peer[] {
+export function watchPeers(chain: Chain, node: SimulatedNode, replica: ChainReplica): () => Peer[] {
   const heardAtMs = new Map<SimulatedNode, number>()
   const isConnected = (other: SimulatedNode) =>
     chain.links.peersOf(node).some(({ peerId }) => peerId === other.peerId)
-  const hear = (other: SimulatedNode, { answers, head }: Replica) => {
+  const hear = (other: SimulatedNode, { answers, head }: ChainReplica) => {
     const lastMs = heardAtMs.get(other)
     if (lastMs === undefined) replica.onPeerStatus(other.peerId, answers.status())
     else if (performance.now() - lastMs < heartbeatIntervalMs(replica.sets.members.size)) return

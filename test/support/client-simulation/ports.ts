@@ -10,7 +10,7 @@ import { HeightLog } from '../../../src/node/health/height-log.ts'
 import { LostBlocks } from '../../../src/node/health/lost-blocks.ts'
 import { Presence } from '../../../src/node/health/presence.ts'
 import { Stranding } from '../../../src/node/health/stranding.ts'
-import type { Replica } from '../../../src/replica/index.ts'
+import type { ChainReplica } from '../../../src/replica/index.ts'
 import type { Transport } from '../../../src/replica/ports.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import { identityOf } from '../../../src/simulation/schemes.ts'
@@ -101,7 +101,12 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
 }
 
 /** Runs until the replica's process dies. Peers respond at once, unless their link is cut. */
-function watchStranding(chain: Chain, node: SimulatedNode, replica: Replica, lost: LostBlocks): Stranding {
+function watchStranding(
+  chain: Chain,
+  node: SimulatedNode,
+  replica: ChainReplica,
+  lost: LostBlocks,
+): Stranding {
   const ask = async (peer: PeerId, _: 'sets', after: number) => {
     const other = chain.nodes.find(({ peerId }) => peerId === peer)
     if (other?.replica === undefined || chain.conditions.isCut(other.number, node.number))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { poolPorts } from '../../../../src/node/api/pool-view.ts'
-import type { Replica } from '../../../../src/replica/index.ts'
+import type { ChainReplica } from '../../../../src/replica/index.ts'
 
 test('the whole pool is listed in steps, and a message that enters a batch meanwhile is not lost', async () => {
   const messageIds = Array.from({ length: 3_200 }, (_, at) => `id${at}`)
@@ -13,7 +13,7 @@ test('the whole pool is listed in steps, and a message that enters a batch meanw
     logged: { all: () => logged },
     stats: () => ({ messages: 3_201, bytes: 0 }),
   }
-  const replica = { mempool, core: { commitments: new Map() }, onPooled: () => {} } as unknown as Replica
+  const replica = { mempool, core: { commitments: new Map() }, onPooled: () => {} } as unknown as ChainReplica
   let steps = 0
   const pause = async () => {
     steps += 1
