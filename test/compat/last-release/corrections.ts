@@ -1,12 +1,12 @@
-// The tests of the last release that must fail with today's packages, because they expect a result that was wrong. Any other
-// difference breaks released programs: fix it. Empty this list when `lastRelease` changes.
+// The tests of the last release that must fail with today's packages, because a change that users gain by breaks them. Fix any other
+// difference. Empty this list when `lastRelease` changes.
 
 export interface Correction {
   /** The path of a test file in the release, or `python/tests`. */
   readonly file: string
   /** The start of the test's title. */
   readonly title: string
-  /** What was wrong. The changelog says so too. */
+  /** What users gain. The changelog has the upgrade step. */
   readonly because: string
   /** It is not run, because it would wait forever for an error. */
   readonly isEndless?: true
