@@ -1,11 +1,19 @@
 // The two parts of an outbox, in TypeScript and both Python clients: a message as text, and what has become of it (protocol N9).
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, test } from 'node:test'
-import { connect, messageFromText, messageToText, signMessage } from '../../../src/index.ts'
+import {
+  connect,
+  messageFromText,
+  messageToText,
+  signMessage,
+  trustGenesis,
+  verifySignedMessage,
+} from '../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { ann } from '../../support/consuming.ts'
 import { isLong } from '../../support/extent.ts'
@@ -207,6 +215,25 @@ for (const [name, rewrite] of Object.entries(readers)) {
         })
     }
   })
+
+  test(
+    `${name}: the signed messages that both clients of release 0.9.0 stored are valid`,
+    options,
+    async () => {
+      const file = new URL('../../data/signed-messages-of-0.9.0.json', import.meta.url)
+      const { genesis, sender, content, texts } = JSON.parse(readFileSync(file, 'utf8'))
+      const trust = trustGenesis(genesis).value
+      assert.equal(texts.length, 2)
+      for (const text of texts) {
+        const message = messageFromText(await rewrite(text))
+        const verdict = verifySignedMessage({ trust, message, height: 1 })
+        assert.deepEqual(
+          [message.id, verdict.sender, Buffer.from(verdict.content).toString()],
+          [JSON.parse(text).id, sender, content],
+        )
+      }
+    },
+  )
 
   test(`${name}: a damaged text is refused`, options, async () => {
     const text = messageToText(first)
