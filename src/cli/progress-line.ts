@@ -25,7 +25,8 @@ export function progressLine(terminal: Terminal): (task: string, done: number, t
 
 export function showCopyProgress(
   terminal: Terminal,
-): (step: { doneFiles: number; totalFiles: number }) => void {
+): (step: { doneFiles: number; totalFiles: number; isVerifying?: true }) => void {
   const show = progressLine(terminal)
-  return ({ doneFiles, totalFiles }) => show('copying the database', doneFiles, totalFiles)
+  return ({ doneFiles, totalFiles, isVerifying }) =>
+    show(isVerifying ? 'verifying the copy' : 'copying the database', doneFiles, totalFiles)
 }

@@ -14,6 +14,7 @@ import {
 import type { PeerId, PublicKey, VrfPublicKey } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
+import { recordKeyTexts } from './key-identity.ts'
 import { readPassphrases } from './passphrase.ts'
 import { isEncrypted, newSalt, decryptKey, encryptKey } from './encrypted-key.ts'
 import { isThere, plainHex, readTextFile } from './text.ts'
@@ -193,6 +194,7 @@ export function sealKeys(home: string, passphrase: string | undefined): void {
   for (const { path, seed } of seeds) {
     const text =
       passphrase === undefined ? toHex(seed) : encryptKey(seed, { name: basename(path), passphrase, salt })
+    recordKeyTexts(home, seed, [readTextFile(path), text])
     replaceFileSync(path, `${text}\n`, { mode: 0o600 })
     // A killed command may have left an unencrypted copy.
     removeDraftsOf(path)

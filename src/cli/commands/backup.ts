@@ -13,7 +13,7 @@ import { showCopyProgress } from '../progress-line.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
-  readonly database?: true
+  readonly database?: boolean
   readonly keys: boolean
 }
 
@@ -22,6 +22,7 @@ export function addBackupCommand(program: Command, context: Context): void {
     .argument('<dir>', 'a new directory, or an earlier backup to replace', folder)
     .addOption(homeOption())
     .option('--database', 'include the database, by hard links if <dir> is on its file system')
+    .option('--no-database', 'leave out the database, even of a validator that is a quorum alone')
     .option('--no-keys', 'leave out the keys, accounts and private settings, to start another node')
     .action((directory: string, options: Options) => run(directory, options, context))
 }
@@ -45,7 +46,7 @@ async function run(directory: string, options: Options, { terminal }: Context): 
     directory,
     settings: loadSettings({ home, env: terminal.env }),
     hasKeys,
-    hasDatabase: options.database === true,
+    hasDatabase: options.database,
     onProgress: showCopyProgress(terminal),
     onWarning: terminal.note,
   })

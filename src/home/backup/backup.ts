@@ -1,22 +1,18 @@
 // `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
-import { createWriteStream, mkdirSync, statSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
+import { rulesOf } from '../../codec/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
 import {
   Bookmark,
   type CopyProgress,
-  copyDatabase,
-  databaseFolders,
-  filesOfCopy,
-  lostValueFile,
-  Room,
   readLastBlock,
+  readStoredSets,
   StorageError,
 } from '../../storage/index.ts'
 import { asOwner, reachable } from '../../storage/identity.ts'
-import { exists, realPathOf, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
-import type { Genesis } from '../../types/index.ts'
+import { exists, realPathOf, replaceFileSync } from '../../storage/whole-file.ts'
+import type { Genesis, Validator } from '../../types/index.ts'
 import { accountsOfHome } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, type Settings } from '../config.ts'
@@ -24,9 +20,10 @@ import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { requireWholeKeySet } from '../key-rotation.ts'
-import { requireIntactKeys } from '../keys.ts'
+import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
 import { inDirectory } from '../root-directories.ts'
 import { isThere, readFile } from '../text.ts'
+import { copyVerified, requireWholeDatabase } from './backup-database.ts'
 import {
   backupType,
   type Contents,
@@ -34,11 +31,10 @@ import {
   contentsIn,
   hashFiles,
   keyNames,
-  listName,
   settingNames,
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
-import { keptRemedy, requireNoLostFiles } from './lost-files.ts'
+import { keptRemedy, requireNoLostFiles, requireValidatorKeys } from './lost-files.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 import { refuseHalfRestored } from './unfinished-restore.ts'
@@ -48,7 +44,8 @@ interface BackupOptions {
   readonly directory: string
   readonly settings: Settings
   readonly hasKeys: boolean
-  readonly hasDatabase: boolean
+  /** By default, only a backup with the keys of a validator that is a quorum alone has it. */
+  readonly hasDatabase: boolean | undefined
   readonly onProgress: (progress: CopyProgress) => void
   readonly onWarning: (text: string) => void
 }
@@ -62,7 +59,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
 }
 
 async function writeBackup(options: BackupOptions): Promise<Contents> {
-  const { home, directory, settings, hasKeys, hasDatabase } = options
+  const { home, directory, settings, hasKeys } = options
   // An operator repeats the revocations since this time after a restore, so it precedes every read.
   const time = Date.now()
   const genesis = readGenesisFile(homePaths(home).genesis)
@@ -73,10 +70,17 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
   refuseHalfRestored(home)
   await finishExchange(directory)
   requireReplaceable(directory, home, origin)
-  requireWhole(options)
+  // A home that has lost a part must not replace the backup that still has it.
+  if (hasKeys) {
+    requireIntactKeys(home)
+    accountsOfHome(home, settings)
+  }
+  const set = { ...genesis, ...(await validatorsOf(home, genesis)) }
+  const hasDatabase = options.hasDatabase ?? (hasKeys && isQuorumAlone(options, set))
+  if (hasDatabase) await requireWholeDatabase(home)
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
-    const secrets = hasKeys && (await addPrivateFiles(options, draft))
+    const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
     // Before the database, so that it names no block that the copy lacks.
     const blockAges = hasDatabase
       ? await asOwner(homePaths(home).blockAges, (path) => new Bookmark(path).read())
@@ -100,43 +104,47 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
 
 /** Call before the long copy of the database, so that the files are still those that were checked.
  *  @returns the manifest's part of them. */
-async function addPrivateFiles(options: BackupOptions, draft: string): Promise<Pick<Contents, 'denials'>> {
+async function addPrivateFiles(
+  options: BackupOptions,
+  draft: string,
+  validators: readonly Validator[],
+): Promise<Pick<Contents, 'denials'>> {
   const { home, settings } = options
   for (const name of [...keyNames, ...settingNames, 'peers.json'])
     copyIfThere(join(home, name), join(draft, name))
   copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
   requireWholeKeySet(draft, home)
   await requireNoLostFiles(draft, options)
+  requireValidatorKeys(draft, options, validators)
   const { denials } = homePaths(home)
   return isThere(denials) ? { denials: readFile(denials).toString() } : {}
 }
 
-/** A home that has lost a part must not replace the backup that still has it. */
-function requireWhole({ home, settings, hasKeys, hasDatabase }: BackupOptions): void {
-  if (hasKeys) {
-    requireIntactKeys(home)
-    accountsOfHome(home, settings)
-  }
-  if (!hasDatabase) return
-  const { database, damagedDatabase } = homePaths(home)
-  if (exists(damagedDatabase))
-    throw new HomeError(
-      'contradiction',
-      `${damagedDatabase}: the database is being rebuilt; back it up afterwards`,
-    )
-  // Unlike `exists`, this fails if root was led to a database that the home's owner may not read.
-  if (!isThere(join(database, 'CURRENT')))
-    throw new HomeError(
-      'missing',
-      `${database}: no database; start the node, mount its disk, or omit --database`,
-    )
+/** The newest set that the home knows: its database's, or if that is missing or damaged, its checkpoint's or the first. */
+async function validatorsOf(home: string, genesis: Genesis): Promise<Pick<Genesis, 'validators' | 'limits'>> {
+  const paths = homePaths(home)
+  const read = exists(join(paths.database, 'CURRENT')) ? readStoredSets(paths.database) : undefined
+  const sets = await read?.catch((error: unknown) => {
+    if (!(error instanceof StorageError)) throw error
+  })
+  return sets?.stored.at(-1)?.set ?? checkpointIn(paths)?.set ?? genesis
+}
+
+/** Whether the home's validator can finalize blocks that no other node has. A standby's peer id is not in the set, so any
+ *  node with a remote signer may be that validator's. */
+function isQuorumAlone({ home, settings }: BackupOptions, set: Parameters<typeof rulesOf>[0]): boolean {
+  if (!exists(join(homePaths(home).database, 'CURRENT'))) return false
+  const { quorum } = rulesOf(set).thresholds
+  const isOwn = ({ peerId }: Validator) =>
+    settings.config.signer !== undefined || peerId === peerIdOfHome(home)
+  return set.validators.some((each) => each.power >= quorum && isOwn(each))
 }
 
 /** A node that has lost its database begins an empty one. */
 function requireNoLostBlocks(directory: string, next: Contents['database']): void {
   const { height = 0 } = contentsIn(directory)?.database ?? {}
   if (height <= (next?.height ?? 0)) return
-  const loss = next ? `the home has it only up to block ${next.height}` : '--database was not given'
+  const loss = next ? `the home has it only up to block ${next.height}` : 'the new one would have no database'
   throw new HomeError(
     'exists',
     `${directory}: it holds the chain up to block ${height}, but ${loss}; ${keptRemedy}`,
@@ -150,33 +158,12 @@ function copyIfThere(from: string, to: string): void {
 }
 
 async function addDatabase(
-  { home, directory, onProgress }: BackupOptions,
+  options: BackupOptions,
   draft: string,
   genesis: Genesis,
 ): Promise<Contents['database']> {
-  const to = join(draft, 'database')
-  const { database: from, signingRecord } = homePaths(home)
-  const room = new Room(directory, [home, from, dirname(signingRecord)])
-  const earlier = join(directory, 'database')
-  for (const progress of copyDatabase({ from, to, earlier, room })) onProgress(progress)
-  const lost = lostValueFile(to, earlier)
-  if (lost !== undefined)
-    throw new HomeError(
-      'exists',
-      `${directory}: it holds the blocks of ${lost}, which the database has lost; let the node repair them from a peer, or stop it, copy that file back, and give it to the node's user`,
-    )
-  for (const folder of databaseFolders) await syncDirectory(join(to, folder))
-  const totals = { fileCount: 0, sizeBytes: 0 }
-  function* lines(): Generator<string, void> {
-    for (const name of filesOfCopy(to)) {
-      const { size } = statSync(join(to, name))
-      totals.fileCount += 1
-      totals.sizeBytes += size
-      yield `${name} ${size}\n`
-    }
-  }
-  await pipeline(lines(), createWriteStream(join(draft, listName), { mode: 0o600, flush: true }))
-  return { height: await addCheckpoint(to, draft, genesis), ...totals }
+  const totals = await copyVerified(options, draft)
+  return { height: await addCheckpoint(join(draft, 'database'), draft, genesis), ...totals }
 }
 
 /** Writes a checkpoint of a database's last block, unless the node is still syncing up to its own, which then stays.

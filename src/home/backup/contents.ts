@@ -1,7 +1,8 @@
 // The layout of a backup. It has a home's files under their usual names, and two more:
 //
 // backup.json     what the backup is, with the hash of each file outside the database. Written last
-// database.files  a line for each file of the database: its name and its size. The files have their own checksums
+// database.files  a line for each file of the database: its name, size, modification time and inode. The files have their
+//                 own checksums, which the backup has verified unless the last two fields are missing
 import { createHash } from 'node:crypto'
 import { createReadStream, lstatSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,14 +1,16 @@
-// Keeps a new backup from replacing the only copy of a key, or of the lists. It compares the two backups, because the home
-// may change meanwhile.
+// Keeps a new backup from replacing the only copy of a key, or of the lists. It compares the draft with the earlier backup
+// and with the validator set, because the home may change meanwhile.
 import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { Validator } from '../../types/index.ts'
 import type { Settings } from '../config.ts'
 import { isEncrypted } from '../encrypted-key.ts'
 import { HomeError } from '../home-error.ts'
-import { peerIdOfHome } from '../keys.ts'
+import { publicKeyOfText } from '../key-identity.ts'
+import { peerIdOfHome, publicVotingKeysOf } from '../keys.ts'
 import { quietly } from '../root-access.ts'
 import type { SignerAddress } from '../signer-address.ts'
-import { isThere, plainHex, readTextFile } from '../text.ts'
+import { isThere, readTextFile } from '../text.ts'
 import { contentsIn, hashFiles } from './contents.ts'
 
 interface Replacement {
@@ -62,19 +64,36 @@ export async function requireNoLostFiles(
   const isSigners = !(nodeKey in listed) && !isDrafted(nodeKey)
   const hasNewVotingKey = !isSaved(votingKey) || oldText(votingKey) !== newText(votingKey)
   if (hasNewNodeKey || (isSigners && hasNewVotingKey)) return
+  const keyOf = (text: string) => publicKeyOfText(home, text) ?? text.trim()
   const changed = [votingKey, vrfKey].find(
-    (name) =>
-      isSaved(name) && isDrafted(name) && areOtherKeys(oldText(name), newText(name), nodeKey in listed),
+    (name) => isSaved(name) && isDrafted(name) && keyOf(oldText(name)) !== keyOf(newText(name)),
   )
   if (changed !== undefined) throw otherKeys(`another ${changed}`)
   requireDrafted(vrfKey, 'key file not found')
 }
 
-/** @param mayBeEncryptedAnew whether another text is harmless if one is encrypted, which only the passphrase could show. */
-function areOtherKeys(one: string, other: string, mayBeEncryptedAnew: boolean): boolean {
-  return isEncrypted(one) || isEncrypted(other)
-    ? one !== other && !mayBeEncryptedAnew
-    : plainHex(one) !== plainHex(other)
+/** Notices a lost or replaced key even where no earlier backup has it. @throws HomeError */
+export function requireValidatorKeys(
+  draft: string,
+  { home, settings }: Omit<Replacement, 'directory'>,
+  validators: readonly Validator[],
+): void {
+  const peerId = isThere(join(draft, nodeKey)) ? peerIdOfHome(draft) : undefined
+  const own = validators.find((each) => each.peerId === peerId && each.power > 0)
+  const { signer } = settings.config
+  if (own === undefined || (signer !== undefined && !isSocketIn(home, signer))) return
+  const refusal = (name: string) =>
+    new HomeError(
+      'wrong-keys',
+      `${join(home, name)}: missing, or not the key of this node's validator; copy it back from a backup`,
+    )
+  const [voting, vrf] = [votingKey, vrfKey].map((name) =>
+    isThere(join(draft, name)) ? readTextFile(join(draft, name)) : undefined,
+  )
+  if (voting === undefined || (publicKeyOfText(home, voting) ?? own.votingKey) !== own.votingKey)
+    throw refusal(votingKey)
+  if (!isEncrypted(voting) && !isEncrypted(vrf ?? '') && publicVotingKeysOf(draft).vrfKey !== own.vrfKey)
+    throw refusal(vrfKey)
 }
 
 /** Compares inodes, because either path may lead through a symlink. */

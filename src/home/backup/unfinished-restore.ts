@@ -2,16 +2,23 @@
 //
 // A restore requires a home without a database, and ends by renaming the backup's into place. That rename is its commit
 // point, so the marker means nothing in a home that has a database.
-import { existsSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isIoError } from '../../storage/errors.ts'
 import { asOwner, withRightsFor } from '../../storage/identity.ts'
 import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 
+/** False for a home that this user may not enter, from which a command may only want its node's address. */
 export function isHalfRestored(home: string): boolean {
   const { restoring, database } = homePaths(home)
-  return existsSync(restoring) && !exists(join(database, 'CURRENT'))
+  try {
+    return exists(restoring) && !exists(join(database, 'CURRENT'))
+  } catch (error) {
+    if (isIoError(error)) throw error
+    return false
+  }
 }
 
 /** @throws HomeError */

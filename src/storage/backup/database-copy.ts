@@ -23,6 +23,8 @@ export const unsharedName = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/
 export interface CopyProgress {
   readonly doneFiles: number
   readonly totalFiles: number
+  /** Set once the files are copied, while they are verified. */
+  readonly isVerifying?: true
 }
 
 interface CopyOptions {

@@ -4,13 +4,12 @@ import { sha256Hex } from '../../crypto/native/index.ts'
 import type { Checkpoint, Genesis, Height, TimeMs } from '../../types/index.ts'
 import { checked } from '../checked-store.ts'
 import { checkGenesis } from '../format.ts'
-import type { KeyValueEntry, KeyValueStore } from '../key-value.ts'
 import { allOf, heightKey, metaKeys } from '../keys.ts'
 import { readFirstHeight } from '../pruning.ts'
 import { decodeTip } from '../records.ts'
 import { readServedSets, type StoredSet } from '../set-records.ts'
 import { damaged } from './live-files.ts'
-import { readRecords } from './read-records.ts'
+import { readerOf, readRecords } from './read-records.ts'
 
 /** Undefined before block 1. @throws StorageError */
 export async function readLastBlock(
@@ -43,15 +42,4 @@ export async function readStoredSets(
   const store = checked(readerOf(readRecords(directory, [allOf('meta'), allOf('validatorSet')])))
   const tip = store.get(metaKeys.tip)
   return { final: tip === undefined ? 0 : decodeTip(tip).height, stored: await readServedSets(store) }
-}
-
-/** Has only the methods that the reads above use. */
-function readerOf(entries: readonly KeyValueEntry[]): KeyValueStore {
-  const reader: Pick<KeyValueStore, 'get' | 'iterate'> = {
-    get: (wanted) => entries.find(([key]) => Buffer.compare(key, wanted) === 0)?.[1],
-    async *iterate({ gte, lt }) {
-      yield* entries.filter(([key]) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0)
-    },
-  }
-  return reader as KeyValueStore
 }

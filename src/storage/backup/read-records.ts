@@ -1,7 +1,7 @@
-// Reads a few small ranges of keys from LevelDB's files, whether or not a node has the database open. LevelDB itself has
+// Reads small ranges of keys from LevelDB's files, whether or not a node has the database open. LevelDB itself has
 // no read-only mode, and admits one process.
 import { join } from 'node:path'
-import type { KeyRange, KeyValueEntry } from '../key-value.ts'
+import type { KeyRange, KeyValueEntry, KeyValueStore } from '../key-value.ts'
 import { keySuffixBytes } from '../leveldb/cursor.ts'
 import { pathOf } from '../leveldb/inspection.ts'
 import { type Log, parseLog } from '../leveldb/log.ts'
@@ -14,10 +14,10 @@ type IsWanted = (first: Uint8Array, last: Uint8Array) => boolean
 /** The newest version of each key, by the key in hex. A deletion has no value. */
 type Versions = Map<string, { readonly value: Uint8Array | undefined; readonly order?: bigint }>
 
-/** The entries in these ranges at one moment, in order and as they are stored. @throws StorageError `read-failed`. */
+/** The entries in these ranges at one moment, in order and as they are stored. Ranges that overlap must be equal.
+ *  @throws StorageError `read-failed`. */
 export function readRecords(directory: string, ranges: readonly KeyRange[]): KeyValueEntry[] {
-  const isWanted: IsWanted = (first, last) =>
-    ranges.some(({ gte, lt }) => Buffer.compare(first, lt) < 0 && Buffer.compare(last, gte) >= 0)
+  const isWanted = overlapWith(ranges)
   const live = new LiveFiles(directory, ({ firstKey, lastKey }) => isWanted(firstKey, lastKey))
   for (let attempt = 0; attempt < attemptsMax; attempt += 1)
     try {
@@ -34,6 +34,21 @@ export function readRecords(directory: string, ranges: readonly KeyRange[]): Key
   throw tooBusy(directory)
 }
 
+/** Searches by bisection, because a caller may want thousands of single keys. */
+function overlapWith(ranges: readonly KeyRange[]): IsWanted {
+  const sorted = ranges.toSorted((a, b) => Buffer.compare(a.gte, b.gte))
+  return (first, last) => {
+    let [low, high] = [0, sorted.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (Buffer.compare(first, sorted[middle]?.lt ?? first) < 0) high = middle
+      else low = middle + 1
+    }
+    const next = sorted[low]
+    return next !== undefined && Buffer.compare(last, next.gte) >= 0
+  }
+}
+
 function inTables(directory: string, live: LiveFiles, isWanted: IsWanted): Versions {
   const versions: Versions = new Map()
   const names = [...live.tables.keys()].map((number) => pathOf('', number, 'ldb'))
@@ -44,8 +59,9 @@ function inTables(directory: string, live: LiveFiles, isWanted: IsWanted): Versi
     for (const [key, value] of entries) {
       const end = key.length - keySuffixBytes
       const [hex, order] = [key.toString('hex', 0, end), key.readBigUInt64LE(end)]
+      // A view would keep its whole table in memory.
       if (order > (versions.get(hex)?.order ?? -1n))
-        versions.set(hex, { value: key[end] === 0 ? undefined : value, order })
+        versions.set(hex, { value: key[end] === 0 ? undefined : Buffer.from(value), order })
     }
   }
   return versions
@@ -64,4 +80,15 @@ function inLogs(directory: string, live: LiveFiles, isWanted: IsWanted): Version
         versions.set(Buffer.from(operation.key).toString('hex'), { value })
     }
   return versions
+}
+
+/** A store of these entries, with only `get` and `iterate`. */
+export function readerOf(entries: readonly KeyValueEntry[]): KeyValueStore {
+  const reader: Pick<KeyValueStore, 'get' | 'iterate'> = {
+    get: (wanted) => entries.find(([key]) => Buffer.compare(key, wanted) === 0)?.[1],
+    async *iterate({ gte, lt }) {
+      yield* entries.filter(([key]) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0)
+    },
+  }
+  return reader as KeyValueStore
 }

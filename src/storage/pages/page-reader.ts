@@ -23,6 +23,10 @@ export class PageFileReader extends PageSource {
     for (const file of this.#files.splice(0, Math.max(0, kept))) this.#descriptors.close(file)
   }
 
+  close(): void {
+    for (const file of this.#files.splice(0)) this.#descriptors.close(file)
+  }
+
   protected override read(id: number, into: Buffer): Buffer | undefined {
     const bytes = this.#readFrom(id, into)
     if (bytes !== undefined) return bytes

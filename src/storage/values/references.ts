@@ -37,6 +37,10 @@ export function laneOf([kind = 0, level = 0]: Uint8Array): Lane | undefined {
   return laneKinds.has(kind) ? kind * 0x100 : undefined
 }
 
+export function valueFileName(lane: Lane, number: number): string {
+  return `${lane.toString(16).padStart(4, '0')}-${String(number).padStart(10, '0')}.values`
+}
+
 /** file u32 · offset u32 · length u32 · checksum. No value in a lane has this size. */
 const referenceBytes = 16
 /** Differs from the checksum of values, so that a reference and a value cannot be confused. */

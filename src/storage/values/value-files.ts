@@ -25,6 +25,7 @@ import {
   poolLane,
   putList,
   type Reference,
+  valueFileName,
 } from './references.ts'
 
 /** A new file is started once the current one reaches this size. */
@@ -306,8 +307,7 @@ export class ValueFiles {
   }
 
   #pathOf(lane: Lane, number: number): string {
-    const name = `${lane.toString(16).padStart(4, '0')}-${String(number).padStart(10, '0')}.values`
-    return join(this.#directory, name)
+    return join(this.#directory, valueFileName(lane, number))
   }
 }
 

@@ -115,7 +115,7 @@ describe('diseq backup', () => {
   it('has a checkpoint of the last block and its validators, and only reads the home', async (t) => {
     const { home, backup, chain, save } = await aHome(t)
     const before = hashesIn(home)
-    assert.match(await save(), /at block 6, without the database/)
+    assert.match(await save('--no-database'), /at block 6, without the database/)
     const checkpoint = checkpointIn(homePaths(backup))
     assert.deepEqual(
       [checkpoint?.height, checkpoint?.from, checkpoint?.set.hash],
@@ -146,10 +146,10 @@ describe('diseq backup', () => {
     const path = join(home, 'backup.json')
     writeFileSync(path, '')
     truncateSync(path, 2 ** 29)
-    await save()
+    await save('--no-database')
     rmSync(path)
     mkdirSync(path)
-    await save()
+    await save('--no-database')
   })
 
   it('keeps the earlier backup if it fails midway, or the home has lost a part', async (t) => {
@@ -189,7 +189,7 @@ describe('diseq backup', () => {
     const copies = replaceFs(t, 'futimesSync', fs.futimesSync)
     await refuses(/not enough space: the backup needs/, 'backup', far, '--home', home, '--database')
     assert.deepEqual([readdirSync(far), copies.callCount()], [[], 0])
-    await succeeds('backup', far, '--home', home)
+    await succeeds('backup', far, '--home', home, '--no-database')
     disk.bavail = 2 ** 20
     await succeeds('backup', far, '--home', home, '--database')
   })
@@ -306,30 +306,30 @@ describe('diseq backup', () => {
     assert.ok(crashes.length > 10)
     for (const [at, copy] of crashes.entries()) {
       if (at % 3 === 0) await succeeds('restore', copy, '--home', `${copy}-home`)
-      else await refuses(/up to block 6/, 'backup', copy, '--home', home)
+      else await refuses(/up to block 6/, 'backup', copy, '--home', home, '--no-database')
       assert.deepEqual(hashesIn(copy), hashesIn(backup))
     }
   })
 
   it('keeps the backup of a config.yaml that the home has lost', async (t) => {
     const { home, backup, paths, save } = await aHome(t)
-    await save()
+    await save('--no-database')
     rmSync(paths.config)
     await refuses(/config.yaml: missing, but the backup/, 'backup', backup, '--home', home)
     writeFileSync(paths.config, '{}')
-    await save()
+    await save('--no-database')
     assert.equal(readFileSync(homePaths(backup).config, 'utf8'), '{}')
   })
 
   it('saves the keys of a node whose database is damaged', async (t) => {
     const { paths, save } = await aHome(t)
     writeFileSync(join(paths.database, 'CURRENT'), 'damaged')
-    assert.match(await save(), /no current checkpoint/)
+    assert.match(await save('--no-database'), /no current checkpoint/)
   })
 
   it('replaces nothing but an idle backup of the same home and kind', async (t) => {
     const { folder, home, backup, restored, paths, save, restoring } = await aHome(t)
-    await save()
+    await save('--no-database')
     await succeeds(...restoring)
     await refuses(/neither empty nor a backup/, 'backup', folder, '--home', home)
     await refuses(/the home itself/, 'backup', home, '--home', home)
@@ -475,7 +475,7 @@ describe('diseq restore', () => {
 
   it('keeps a home refused if it fails after its first file', async (t) => {
     const { restored, save, restoring } = await aHome(t)
-    await save()
+    await save('--no-database')
     mkdirSync(restored)
     writeFileSync(homePaths(restored).config, 'maxPeers: [')
     await refuses(/config.yaml/, ...restoring)
@@ -559,7 +559,7 @@ describe('diseq restore', () => {
 
   it('leaves no copy of a key that a killed restore was writing', async (t) => {
     const { restored, paths, save, restoring } = await aHome(t)
-    await save()
+    await save('--no-database')
     const { keys } = homePaths(restored)
     const leaveDraft = () => cpSync(paths.votingSeed, join(keys, '.voting.seed.4321.7.new'))
     for (const action of [() => succeeds(...restoring), () => sealKeys(restored, 'a passphrase')]) {
@@ -571,7 +571,7 @@ describe('diseq restore', () => {
 
   it('refuses a home that is in use, or has other keys', async (t) => {
     const { home, backup, restored, save, restoring } = await aHome(t)
-    await save()
+    await save('--no-database')
     await refuses(/in use/, 'restore', backup, '--home', home)
     await refuses(/is a backup/, 'restore', backup, '--home', backup)
     mkdirSync(restored)

@@ -5,6 +5,7 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -109,6 +110,18 @@ test('a backup keeps a VRF key that was lost after the keys were encrypted', asy
   sealKeys(home, 'a passphrase')
   rmSync(paths.vrfSeed)
   await isRefused(/vrf.seed: key file not found/)
+})
+
+test('a backup keeps an encrypted key whose file has changed by anything but "diseq keys"', async (t) => {
+  const { home, paths, save, isRefused } = aHome(t)
+  sealKeys(home, 'a passphrase')
+  await save()
+  const text = readFileSync(paths.votingSeed, 'utf8')
+  writeFileSync(
+    paths.votingSeed,
+    text.replace(/.\n/, (last) => (last[0] === '0' ? '1' : '0')),
+  )
+  await isRefused(/another keys.voting.seed/)
 })
 
 test("a signer's backup is replaced after a rotation", async (t) => {

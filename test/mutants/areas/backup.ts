@@ -74,6 +74,16 @@ export default [
     killedBy: 'keeps the only copy of blocks that the home has lost',
   },
   {
+    name: 'backup-trusts-name-and-size',
+    patch: { file: 'home/backup/backup-database.ts', from: '!verified.has(line)', to: 'verified.size === 0' },
+    killedBy: 'a damaged, truncated or missing file replaces no backup',
+  },
+  {
+    name: 'backup-misses-the-last-value-file',
+    patch: { file: 'storage/backup/verify-copy.ts', from: '[...ranges, listsFrom(next)]', to: 'ranges' },
+    killedBy: 'a damaged, truncated or missing file replaces no backup',
+  },
+  {
     name: 'backup-replaces-lost-keys',
     patch: { file: 'home/backup/backup.ts', from: 'await requireNoLostFiles(draft, options)', to: '' },
     killedBy: 'keeps the only copy of keys, unless the home has retired them',

@@ -1,26 +1,11 @@
 import assert from 'node:assert/strict'
-import {
-  cpSync,
-  fstatSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
+import { fstatSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { Level } from 'level'
 import { checkDatabase } from '../../../../src/check/check.ts'
-import {
-  ChainStore,
-  LevelStore,
-  lostValueFile,
-  OldDatabase,
-  type StorageError,
-} from '../../../../src/storage/index.ts'
+import { ChainStore, LevelStore, OldDatabase, type StorageError } from '../../../../src/storage/index.ts'
 import { allOf, blockBatchKey, heightKey, indexPageKey, kinds } from '../../../../src/storage/keys.ts'
 import { listKey } from '../../../../src/storage/values/references.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
@@ -64,23 +49,6 @@ async function intercept(
 }
 
 describe('values in files', () => {
-  it('count as lost since an earlier copy only while a key refers to their absent file', async (t) => {
-    const { store, folder, sweep } = await aStore(t)
-    for (const number of [1, 2, 3, 4, 5]) await store.write([put(number)], synced)
-    const earlier = tempDir(t)
-    cpSync(join(folder, 'values'), join(earlier, 'values'), { recursive: true })
-    await store.write([del(1), del(2)], synced)
-    await sweep()
-    const [second = '', ...others] = filesIn(folder).sort()
-    assert.deepEqual([others.length, lostValueFile(folder, earlier)], [1, undefined])
-    rmSync(second)
-    for (const repaired of [3, 4]) {
-      assert.equal(join(folder, lostValueFile(folder, earlier) ?? ''), second)
-      await store.write([put(repaired)], synced)
-    }
-    assert.equal(lostValueFile(folder, earlier), undefined)
-  })
-
   it('are those of one lane that add up to 32 KiB in one write', async (t) => {
     const { store, folder } = await aStore(t)
     const half = new Uint8Array(16 * KiB)
