@@ -47,11 +47,11 @@ export class WriteWatch {
 
 /** Watches until the node stops. */
 export function watchWrites(
+  watch: WriteWatch,
   replica: ChainReplica,
   ports: Pick<ApiPorts, 'readiness' | 'progress'>,
   { peerId, parts }: { readonly peerId: PeerId; readonly parts: Parts },
-): WriteWatch {
-  const watch = new WriteWatch()
+): void {
   const check = () => {
     const { powers, thresholds } = replica.sets.next
     const receivedAt = replica.validator === undefined ? oldestOwn(replica) : undefined
@@ -67,7 +67,6 @@ export function watchWrites(
     if (replica.validator === undefined && batches.some(({ author }) => peerIdOf(author) === peerId))
       watch.noteFinal(performance.now())
   })
-  return watch
 }
 
 function oldestOwn({ mempool }: ChainReplica): TimeMs | undefined {

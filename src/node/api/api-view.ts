@@ -1,5 +1,6 @@
 // Implements the API's ports on top of the replica, the network and the store. Read-only, except for submitting
 // messages and signed validator statements.
+import type { Accounts } from '../../accounts/index.ts'
 import {
   type ApiPorts,
   type CommitmentsView,
@@ -18,6 +19,7 @@ import type { AnySigning, ChainReplica } from '../../replica/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import type { StateTrie } from '../../trie/index.ts'
 import type { Genesis, PeerId, Vote } from '../../types/index.ts'
+import type { WriteWatch } from '../accounts/write-watch.ts'
 import type { ChangeRequests } from '../change-requests.ts'
 import { memoryView } from '../memory-limit.ts'
 import type { ProofMaker } from '../proofs/proof-maker.ts'
@@ -60,8 +62,10 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   /** Monotonic time. */
   readonly elapsedMs: () => number
   readonly lost: LostBlocks
-  readonly stall: Pick<DiskStall, 'reason'>
-  readonly stranding: Pick<Stranding, 'readiness'>
+  readonly stall: Pick<DiskStall, 'reason' | 'unlessStalled'>
+  readonly stranding: Pick<Stranding, 'readiness' | 'refusal'>
+  readonly writeWatch: Pick<WriteWatch, 'refusal'>
+  readonly accounts: Accounts
   readonly signing: AnySigning | undefined
   readonly signingProblem: SigningProblem | undefined
   readonly attendance: Attendance
@@ -101,8 +105,9 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     }
   }
   const proofs = proofPorts(options)
+  const blocks = blockPorts(options)
   const ports: ApiPorts = {
-    ...blockPorts(options),
+    ...blocks,
     ...poolPorts(options),
     ...triePorts(options),
     ...proofs,
@@ -112,7 +117,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
       return proofs.trieProof(key, height)
     },
     ...attestationPorts(options),
-    ...writePorts(options, syncStatus),
+    ...writePorts(options, syncStatus, blocks.messageStates),
     validatorNameProblem: () => ownNameProblem(present()),
     genesisText: () => options.genesisText,
     limits: () => replica.head.state.set.limits,

@@ -12,8 +12,7 @@ import {
 } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
-import { chargeWrites } from '../accounts/client-writes.ts'
-import { watchWrites } from '../accounts/write-watch.ts'
+import { WriteWatch, watchWrites } from '../accounts/write-watch.ts'
 import { systemClock } from '../clock.ts'
 import { budgetShare } from '../memory-limit.ts'
 import { createTransport } from '../network-ports.ts'
@@ -68,6 +67,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   })
   const { lost, stranding } = watchMissingBlocks(home, chain)
   const requests = requestPorts(home, chain)
+  const writeWatch = new WriteWatch()
   const view: ApiViewOptions = {
     genesis,
     genesisText,
@@ -87,6 +87,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     lost,
     stranding,
     stall: home.stall,
+    writeWatch,
+    accounts: chain.accounts,
     unrepaired: () => [
       ...(lost.isRebuilding() ? ['the whole database'] : []),
       ...store.repairs.unrepaired,
@@ -104,7 +106,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     warnings: () => [
       ...warningsOf(home, { ...chain, ...requests }, { isReady: () => ports.readiness().isReady }),
       ...chain.watches.flatMap((watch) => watch.warnings()),
-      ...writes.warnings(),
+      ...writeWatch.warnings(),
     ],
     membership: () =>
       membershipOf({
@@ -128,19 +130,9 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     metricsText: () => metrics.text(),
   }
   replica.onFinal((event) => view.proofs.blocks.noteFinal(event))
-  const direct = apiView(view)
-  const writes = watchWrites(replica, direct, { peerId: network.peerId, parts })
-  const charged = chargeWrites(direct, chain.accounts, replica.head)
-  const ports: ApiPorts = {
-    ...direct,
-    submitMessages: async (...request) =>
-      stranding.refusal ??
-      lost.refusal ??
-      writes.refusal ??
-      home.stall.unlessStalled(() => charged(...request)),
-  }
+  const ports = apiView(view)
+  watchWrites(writeWatch, replica, ports, { peerId: network.peerId, parts })
   metrics.attach({
-    accounts: chain.accounts,
     ...view,
     clockAheadMs: () => clocks.aheadMs,
     isReady: () => ports.readiness().isReady,

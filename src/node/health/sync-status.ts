@@ -277,3 +277,7 @@ export class SyncProgress {
     return blocks
   }
 }
+
+export function isBehind({ readiness }: SyncStatus): boolean {
+  return !readiness.isReady && readiness.isBehind === true
+}

@@ -19,7 +19,7 @@ export default [
   {
     name: 'lagging-node-refuses-a-valid-message',
     patch: {
-      file: 'node/api/write-ports.ts',
+      file: 'node/api/admit-write.ts',
       from: '!mayBeValidAtTip(submission, messages, replica, syncStatus)',
       to: 'true',
     },
@@ -36,7 +36,7 @@ export default [
   },
   {
     name: 'lagging-pruning-node-acknowledges',
-    patch: { file: 'node/api/write-ports.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
+    patch: { file: 'node/api/admit-write.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
     killedBy: 'a node that may skip blocks acknowledges only near the tip',
   },
   {

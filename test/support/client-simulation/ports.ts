@@ -1,4 +1,5 @@
 // The API's ports for a simulated replica: the node's own views, over stand-ins for libp2p and the machine.
+import { Accounts } from '../../../src/accounts/index.ts'
 import type { ApiPorts } from '../../../src/api/index.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
@@ -71,6 +72,10 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     }),
     lost,
     stranding,
+    writeWatch: {},
+    stall: { unlessStalled: (submit: () => unknown) => submit() },
+    // The host charges its own accounts, which outlast the node's process.
+    accounts: new Accounts(),
     elapsedMs,
     lag: new LagWatch(elapsedMs),
     heights: new HeightLog(),
@@ -92,7 +97,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
       const fresh = texts.filter((text) => !chain.stored.has(text))
       // The node may crash after its write, and never return.
       for (const text of fresh) chain.stored.add(text)
-      const submission = stranding.refusal ?? (await view.submitMessages(messages, context))
+      const submission = await view.submitMessages(messages, context)
       if (submission.kind === 'refused' && !submission.stored?.length)
         for (const text of fresh) chain.stored.delete(text)
       return submission

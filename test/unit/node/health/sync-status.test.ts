@@ -32,7 +32,11 @@ function portsOf(node, { answer = { kind: 'accepted' }, elapsedMs = () => 0 } = 
   }
   const { usesStateSync = true } = node
   const growth = () => ({ blocksPerDay: 86_400 })
-  return writePorts({ replica, usesStateSync, elapsedMs, growth }, () => syncStatusOf(factsOf(node)))
+  const stall = { unlessStalled: (submit) => submit() }
+  const healthy = { stranding: {}, lost: {}, writeWatch: {}, stall, accounts: {} }
+  return writePorts({ ...healthy, replica, usesStateSync, elapsedMs, growth }, () =>
+    syncStatusOf(factsOf(node)),
+  )
 }
 
 const current = { claims: [1_000, 1_000] }
