@@ -75,17 +75,24 @@ export class BodyReader {
   }
 
   /** Yields chunks as they arrive; each counts against the budget until `forget` or `release`. Also throws `ApiError`
-   *  if `lineMs` passes without a call to `lineCame`. Only time spent waiting for a chunk counts. */
-  async *chunks(payload: Readable, maxBytes: number): AsyncGenerator<Buffer> {
+   *  if `lineMs` passes without a call to `lineCame`. Only time spent waiting for a chunk counts.
+   *  @param meanwhile runs while the next chunk is awaited, and delays it until it resolves. */
+  async *chunks(
+    payload: Readable,
+    maxBytes: number,
+    meanwhile?: (chunk: Promise<unknown>) => Promise<void>,
+  ): AsyncGenerator<Buffer> {
     let received = 0
     const chunks = payload.iterator({ destroyOnReturn: false }) as AsyncGenerator<Buffer>
     try {
       for (;;) {
-        const next = await this.#withTimeout(
+        const chunk = this.#withTimeout(
           chunks.next().catch(() => {
             throw cutOff()
           }),
         )
+        await meanwhile?.(chunk.catch(() => undefined))
+        const next = await chunk
         if (next.done === true) return
         received += next.value.length
         if (received > maxBytes) throw tooLarge(maxBytes)

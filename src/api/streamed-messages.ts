@@ -101,7 +101,15 @@ class MessageStream {
   async #takeLines(payload: Readable, reader: ReturnType<typeof createBodyReader>): Promise<void> {
     const { options, ports, writes } = this.#context
     const maxLineBytes = Math.ceil(ports.limits().maxMessageBytes / 3) * 4 + lineOverheadBytes
-    for await (const line of linesOf(reader.chunks(payload, options.maxStreamedBytes), maxLineBytes)) {
+    const flush = async (): Promise<void> => {
+      await this.#submitGroup()
+      reader.release()
+      reader.hold(this.ids.length * idBytes)
+    }
+    const chunks = reader.chunks(payload, options.maxStreamedBytes, async (chunk) => {
+      if (await this.#isDueBefore(chunk)) await flush()
+    })
+    for await (const line of linesOf(chunks, maxLineBytes)) {
       reader.lineCame()
       const index = this.lineCount
       if (index === options.maxStreamedMessages) {
@@ -114,11 +122,19 @@ class MessageStream {
       this.#group.push(messageOfLine(line, index))
       this.#groupBytes += line.length
       const isYoung = options.now() - this.#groupSinceMs < maxGroupAgeMs
-      if (this.#group.length < maxGroupMessages && this.#groupBytes < maxGroupBytes && isYoung) continue
-      await this.#submitGroup()
-      reader.release()
-      reader.hold(this.ids.length * idBytes)
+      if (this.#group.length >= maxGroupMessages || this.#groupBytes >= maxGroupBytes || !isYoung)
+        await flush()
     }
+  }
+
+  /** Whether the group reaches its maximum age before the next chunk arrives. */
+  async #isDueBefore(chunk: Promise<unknown>): Promise<boolean> {
+    if (this.#group.length === 0) return false
+    const { promise: isDue, resolve } = Promise.withResolvers<boolean>()
+    const leftMs = this.#groupSinceMs + maxGroupAgeMs - this.#context.options.now()
+    const timer = setTimeout(resolve, Math.max(0, leftMs), true)
+    void chunk.then(() => resolve(false))
+    return isDue.finally(() => clearTimeout(timer))
   }
 
   async #submitGroup(): Promise<void> {

@@ -142,3 +142,28 @@ test('a stalled stream of lines ends with the ids of all lines that came', async
   const ids = [bytes('\0'), bytes('')].map((data) => idOf({ data, timestamp: 0 }))
   assert.deepEqual([reply.statusCode, reply.json().code, reply.json().ids], [408, 'request-timeout', ids])
 })
+
+test('a lone line is submitted although no other follows, and the upload continues', async (t) => {
+  const { node, call } = callsTo(t)
+  const payload = new Readable({ read() {} })
+  const submitted = node.nextSubmission()
+  payload.push('{"data":"AA=="}\n{"data":')
+  const reply = call({ method: 'POST', url: '/v1/messages', headers: ndjson, payload })
+  await submitted
+  payload.push('""}')
+  payload.push(null)
+  const ids = [bytes('\0'), bytes('')].map((data) => idOf({ data, timestamp: 0 }))
+  assert.deepEqual((await reply).json(), { ids })
+})
+
+test('the refusal of a lone line ends an upload that is still open', async (t) => {
+  const { node, call } = callsTo(t)
+  node.refusal = { kind: 'refused', code: 'expired', reason: 'too late', index: 0 }
+  const payload = new Readable({ read() {} })
+  payload.push('{"data":"AA=="}\n')
+  const reply = await call({ method: 'POST', url: '/v1/messages', headers: ndjson, payload })
+  assert.deepEqual([reply.statusCode, reply.json().index], [422, 0])
+  // This must not count against the memory budget, which the server's end checks.
+  payload.push('{"data":""}\n')
+  payload.push(null)
+})
