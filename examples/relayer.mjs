@@ -39,6 +39,8 @@ const { values } = parseArgs({
 const { namespace } = values
 const [firstHeight, maxLag, maxFeeGwei, replaceAfterSeconds] = ['from', 'max-lag', 'max-fee', 'replace-after'].map(numberOf)
 const feeCap = BigInt(Math.round(maxFeeGwei * 1e9))
+/** How geth, Nethermind, Besu, Erigon and reth refuse a fee, or a transaction that they already have. */
+const needsHigherFees = /underpriced|already ?(known|imported)|known transaction|too ?low|below .*minimum|base ?fee|replace/i
 // Wallets export keys with or without 0x.
 const privateKey = /^\s*(?:0x)?([0-9a-f]{64})\s*$/i.exec(process.env.PRIVATE_KEY ?? '')?.[1]
 if (!privateKey) fail('Set PRIVATE_KEY to the key of the account that pays for gas: 64 hex digits.')
@@ -190,7 +192,7 @@ async function send({ to, data, report }, nonce) {
     fees = await raise(fees)
     const hash = await ethereum.sendTransaction({ to, data, gas, nonce, ...fees }).catch((error) => {
       // No standard method returns the fees of a pending transaction, but a refused attempt costs nothing.
-      if (!/underpriced|already (known|imported)|too low|base ?fee|replace/i.test(error.details)) throw error
+      if (!needsHigherFees.test(error.details)) throw error
     })
     if (hash !== undefined) hashes.push(hash)
     else if (fees.maxPriorityFeePerGas < feeCap) continue
