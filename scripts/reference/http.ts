@@ -146,6 +146,7 @@ function valuesOf({ enum: values, pattern, minimum, maximum, maxItems }: Schema)
   if (values !== undefined) return `${values.map((value) => `\`${value}\``).join(' or ')}.`
   if (pattern !== undefined) return capital(sentence(formOfPattern.get(pattern) ?? `matches \`${pattern}\``))
   if (maximum !== undefined) return `An integer from ${minimum ?? 0} to ${maximum}.`
+  if (minimum !== undefined) return minimum === 0 ? 'A non-negative integer.' : 'A positive integer.'
   return maxItems === undefined ? '' : `Up to ${maxItems} values.`
 }
 

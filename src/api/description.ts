@@ -3,6 +3,7 @@
 import swagger from '@fastify/swagger'
 import type { FastifyInstance } from 'fastify'
 import { allSchemas } from './schemas/all.ts'
+import { patterns } from './schemas/patterns.ts'
 
 /** Call before any route is added. */
 export function describeRoutes(app: FastifyInstance, version: string): void {
@@ -43,7 +44,7 @@ export function describeRoutes(app: FastifyInstance, version: string): void {
     }),
     transformObject: (document) => {
       const described = 'openapiObject' in document ? document.openapiObject : {}
-      return withOpenResponses(withoutChoices(described as object)) as typeof described
+      return withOpenResponses(withIntegerParameters(withoutChoices(described as object))) as typeof described
     },
     refResolver: {
       buildLocalReference: (json, _baseUri, _fragment, index) =>
@@ -54,6 +55,7 @@ export function describeRoutes(app: FastifyInstance, version: string): void {
 
 interface Choice {
   readonly type?: string
+  readonly pattern?: string
   readonly anyOf?: readonly Choice[]
 }
 interface SchemaHolder {
@@ -83,6 +85,22 @@ function withoutChoices(document: Document): Document {
   for (const holder of holders) {
     const list = holder.schema?.anyOf?.find(({ type }) => type === 'array')
     if (list !== undefined) holder.schema = list
+  }
+  return document
+}
+
+const minimumOfPattern = new Map<string | undefined, number>([
+  [patterns.number, 0],
+  [patterns.positive, 1],
+])
+
+/** Documents numeric parameters as integers. The node validates their text, because it coerces no types. */
+function withIntegerParameters(document: Document): Document {
+  for (const parameter of operationsOf(document).flatMap(({ parameters = [] }) => parameters)) {
+    const { pattern, ...rest } = parameter.schema ?? {}
+    const minimum = minimumOfPattern.get(pattern)
+    const integer = { ...rest, type: 'integer', format: 'int64', minimum }
+    if (minimum !== undefined) parameter.schema = integer
   }
   return document
 }

@@ -34,6 +34,7 @@ export function takeJsonBodies(scope: FastifyInstance, context: ApiContext): voi
 /** Builds a route's options. `body` and `params` only document what the strict parser accepts; ajv does not validate
  *  them, because it cannot distinguish 120 from 120.0. */
 export function originalRoute(about: {
+  readonly operationId: string
   readonly summary: string
   readonly description?: string
   readonly body?: Schema

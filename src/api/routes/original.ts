@@ -39,6 +39,7 @@ export function registerOriginalRoutes(scope: FastifyInstance, context: ApiConte
 function addSchedule(scope: FastifyInstance, context: ApiContext): void {
   const { ports } = context
   const route = originalRoute({
+    operationId: 'originalSchedule',
     summary: 'Submit a message',
     description: 'Responds once the message is on this node\'s disk. A duplicate also gets "Ok".',
     body: schemaOfShape(messageShape),
@@ -62,6 +63,7 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
   const { ports, waits, options } = context
   const timeoutMs = options.merkleProofTimeoutMs
   const route = originalRoute({
+    operationId: 'originalMerkleProof',
     summary: "Get a message's proof against the latest state root",
     description: `The body is the message's key, as 256 numbers. Waits up to ${timeoutMs} ms for a pending message.`,
     body: listOf({ type: 'integer', minimum: 0, maximum: 1 }, { minItems: keyBits, maxItems: keyBits }),
@@ -91,6 +93,7 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
 
 function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
   const route = originalRoute({
+    operationId: 'originalGetBlock',
     summary: 'Get a block',
     params: {
       type: 'object',
@@ -125,6 +128,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
   const pool = originalRoute({
+    operationId: 'originalGetPool',
     summary: 'List pending messages',
     response: { 200: plain("In Rust's debug format, or as JSON.", { pattern: '^\\[', also: jsonMessages }) },
   })
@@ -136,6 +140,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     return listReply(request, reply, { items, asText: debugMessage, asJson: jsonMessage })
   })
   const commitments = originalRoute({
+    operationId: 'originalGetCommitments',
     summary: 'List the pool commitments and votes of the current height',
     response: {
       200: plain("In Rust's debug format, or as the JSON that /commit accepts.", {
@@ -154,11 +159,13 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addTip(scope: FastifyInstance, { ports }: ApiContext): void {
   const height = originalRoute({
+    operationId: 'originalGetHeight',
     summary: 'Get the number of blocks, including genesis',
     response: { 200: plain('A number.', { pattern: '^[1-9][0-9]*$' }) },
   })
   scope.get('/get/height', height, (_request, reply) => sendText(reply, String(ports.tipHeight() + 1)))
   const stateRoot = originalRoute({
+    operationId: 'originalGetStateRootHash',
     summary: 'Get the root of the trie of all final message data',
     response: { 200: plain('JSON; the hash is null while the trie is empty.', { pattern: '^\\{"hash":' }) },
   })

@@ -14,6 +14,7 @@ const config = { shows: 'public' } as const
 export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): void {
   const probe = (status: string): object => objectOf({ status: { type: 'string', enum: [status] } }) as object
   const live = {
+    operationId: 'checkLiveness',
     summary: 'Liveness check',
     tags,
     response: { ...plainProblems, 200: json('The process is running.', { ...probe('live') }) },
@@ -23,6 +24,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   )
 
   const ready = {
+    operationId: 'checkReadiness',
     summary: 'Readiness check: whether the node is in sync with the chain',
     description:
       'A node that is not ready still accepts messages, unless its disk has stalled, it cannot catch up, or it prunes and may be behind.',
@@ -42,6 +44,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
 export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): void {
   if (ports.metricsText === undefined) return
   const schema = {
+    operationId: 'getMetrics',
     summary: 'Get metrics in the Prometheus text format',
     tags,
     response: {
@@ -59,6 +62,7 @@ export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): 
 export function registerDescription(scope: FastifyInstance): void {
   let text: string | undefined
   const schema = {
+    operationId: 'getOpenApiDocument',
     summary: 'Get this OpenAPI document',
     tags,
     response: { ...plainProblems, 200: json('OpenAPI 3.1.', { type: 'object' }) },
@@ -72,6 +76,7 @@ export function registerDescription(scope: FastifyInstance): void {
 /** Serves the explorer and its assets, or a script-free placeholder with links if it was not built. */
 export function registerPage(scope: FastifyInstance, { options }: ApiContext): void {
   const schema = {
+    operationId: 'getExplorer',
     summary: 'Open the explorer, which verifies what it shows in the browser',
     tags,
     response: {

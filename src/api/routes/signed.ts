@@ -31,12 +31,14 @@ export function registerSignedRoutes(scope: FastifyInstance, context: ApiContext
   scope.addHook('onRequest', refuseReadOnlyToken)
   addSignedRoute(scope, context, {
     kind: 'commit',
+    operationId: 'originalCommit',
     summary: 'Submit a signed pool commitment or vote',
     pattern: '^\\[Ok\\] Commitment was accepted: ConsensusCommitment \\{',
     textOf: (signed) => `[Ok] Commitment was accepted: ${debugSigned(signed)}`,
   })
   addSignedRoute(scope, context, {
     kind: 'propose',
+    operationId: 'originalPropose',
     summary: 'Submit a signed proposal',
     pattern: '^\\[Ok\\] Block was processed$',
     textOf: () => '[Ok] Block was processed',
@@ -48,12 +50,14 @@ function addSignedRoute(
   { ports }: ApiContext,
   about: {
     readonly kind: SignedKindOfRoute
+    readonly operationId: string
     readonly summary: string
     readonly pattern: string
     readonly textOf: (signed: SignedSubmission) => string
   },
 ): void {
   const route = originalRoute({
+    operationId: about.operationId,
     summary: about.summary,
     description: "The exact signed bytes, the signature (64 bytes) and the signer's voting key (32 bytes).",
     body: signedSchema,

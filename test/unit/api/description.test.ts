@@ -48,3 +48,14 @@ test('allows further fields in the responses of /v1, and in no request', async (
     assert.equal(additionalProperties === true, !isRequest, at)
   }
 })
+
+test('names every operation, and types numeric parameters as integers', async (t) => {
+  const { paths } = (await callsTo(t, {}, new FakeNodeWithMetrics()).get('/openapi.json')).json()
+  const operations = Object.values<Json>(paths).flatMap((path) => Object.values(path) as Json[])
+  const names = operations.flatMap(({ operationId }) => operationId ?? [])
+  assert.equal(new Set(names).size, operations.length)
+  const numeric = operations
+    .flatMap(({ parameters = [] }) => parameters as { name: string; schema: Json }[])
+    .filter(({ name }) => ['limit', 'to', 'waitMs', 'maxBytes'].includes(name))
+  assert.deepEqual([...new Set(numeric.map(({ schema }) => schema.type))], ['integer'])
+})
