@@ -35,8 +35,7 @@ export function nameCallers(app: FastifyInstance, accounts: Accounts): void {
   })
 }
 
-export function enforceRights(app: FastifyInstance, accounts: Accounts): void {
-  const anybody = accounts.callerOf(undefined)
+export function enforceRights(app: FastifyInstance): void {
   app.addHook('onRequest', (request, reply, done) => {
     const { caller } = request
     const needs = needsOf(request)
@@ -45,12 +44,6 @@ export function enforceRights(app: FastifyInstance, accounts: Accounts): void {
     if (lacking !== undefined) return done(denied(caller, lacking))
     closeWhenDenied(reply.raw, caller, needs)
     done()
-  })
-  // A shared cache would serve the response to anybody.
-  app.addHook('onSend', (_request, reply, payload, done) => {
-    const caching = anybody.allows('all') ? undefined : reply.getHeader('cache-control')
-    if (typeof caching === 'string') reply.header('cache-control', caching.replace('public', 'private'))
-    done(null, payload)
   })
 }
 

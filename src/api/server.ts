@@ -162,7 +162,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     else done()
   })
   withholdChain(app, ports)
-  enforceRights(app, accounts)
+  enforceRights(app)
   markStaleRoutes(app, ports)
   app.setErrorHandler<FastifyError>((error, request, reply) => {
     request.write?.turn.end()

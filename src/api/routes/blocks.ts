@@ -1,4 +1,4 @@
-// `/v1/blocks`: one final block or a page of them. Final blocks are immutable, so they can be cached forever.
+// `/v1/blocks`: one final block or a page of them.
 import type { FastifyInstance } from 'fastify'
 import type { BlockId } from '../../types/index.ts'
 import { blockPieces, idOfBlock, orderPieces } from '../block-json.ts'
@@ -11,7 +11,7 @@ import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref } from '../schemas/shared.ts'
 import { heightOf, heightText, numberOf, numberText } from './parameters.ts'
-import { immutable, revalidate, sendJson, sendTagged } from './replies.ts'
+import { sendJson, sendTagged } from './replies.ts'
 
 const defaultLimit = 10
 const maxLimit = 100
@@ -62,10 +62,8 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
           ? `Block ${wanted} was not found on this node${sinceKept(ports)}.`
           : `Block ${wanted} is not final yet.`,
       )
-    const cacheControl = isLatest ? revalidate : immutable
     return sendTagged(request, reply, {
       tag: idOfBlock(block),
-      cacheControl,
       text: () => bytesOf(blockPieces(block), pace),
     })
   })
@@ -149,7 +147,6 @@ function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
       const { id } = order.block
       return sendTagged(request, reply, {
         tag: id,
-        cacheControl: immutable,
         text: () => bytesOf(orderPieces(order), pace),
       })
     },

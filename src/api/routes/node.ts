@@ -9,7 +9,7 @@ import type { PoolView } from '../ports.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, type Schema, timeMs, u32 } from '../schemas/shared.ts'
 import { numberOf, numberText } from './parameters.ts'
-import { plainProblems, revalidate, sendJson, sendTagged } from './replies.ts'
+import { plainProblems, sendJson, sendTagged } from './replies.ts'
 import { jsonBytes, onDemand } from '../pieces.ts'
 
 const defaultPoolLimit = 100
@@ -172,7 +172,7 @@ function addGenesis(scope: FastifyInstance, { ports }: ApiContext): void {
   }
   scope.get('/v1/genesis', { schema, config: { shows: 'chain' } }, (request, reply) => {
     const tag = ports.status().genesisHash
-    return sendTagged(request, reply, { tag, cacheControl: revalidate, text: () => ports.genesisText() })
+    return sendTagged(request, reply, { tag, text: () => ports.genesisText() })
   })
 }
 

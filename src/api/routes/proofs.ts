@@ -28,7 +28,7 @@ import {
   numberText,
   requireNamespace,
 } from './parameters.ts'
-import { immutable, sendJson, sendTagged } from './replies.ts'
+import { sendJson, sendTagged } from './replies.ts'
 
 const tags = ['proofs']
 const maxHeaders = 1_000
@@ -483,7 +483,7 @@ function namespaceReply(replies: Record<number, Schema>): Record<number, Schema>
   return { ...replies, ...problems(['invalid-namespace']) }
 }
 
-/** Response schemas for a route whose result may be immutable. */
+/** Response schemas for a route whose result may have an ETag. */
 function fixedProofReply(name: string, description: string): Record<number, Schema> {
   return { ...proofReply(name, description), 304: noContent }
 }
@@ -497,7 +497,7 @@ async function sendFixedProof(
 ): Promise<FastifyReply> {
   if (text === undefined) throw new ApiError('not-found', absent)
   const tag = await digestOf(text, pace)
-  return sendTagged(reply.request, reply, { tag, cacheControl: immutable, text: async () => text })
+  return sendTagged(reply.request, reply, { tag, text: async () => text })
 }
 
 function sendProof(reply: FastifyReply, text: Buffer | undefined, absent: string): FastifyReply {

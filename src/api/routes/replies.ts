@@ -10,24 +10,19 @@ export function sendJson(reply: FastifyReply, text: string | Buffer): FastifyRep
 }
 
 /** Like `sendJson`, with an ETag: responds with 304 if the client's copy is current. The tag is weak, because nodes may
- *  hold different quorums of votes for the same block. */
+ *  hold different quorums of votes for the same block. Caches must always revalidate, because the address may since
+ *  serve a recreated or rolled-back chain, and the next client may have other rights. */
 export async function sendTagged(
   request: FastifyRequest,
   reply: FastifyReply,
-  content: {
-    readonly tag: string
-    readonly cacheControl: string
-    readonly text: () => string | Promise<Buffer>
-  },
+  content: { readonly tag: string; readonly text: () => string | Promise<Buffer> },
 ): Promise<FastifyReply> {
   const etag = `W/"${content.tag}"`
-  reply.header('etag', etag).header('cache-control', content.cacheControl)
+  reply.header('etag', etag).header('cache-control', revalidate)
   if (isTagKnown(request.headers['if-none-match'], etag)) return reply.code(304).send()
   return sendJson(reply, await content.text())
 }
 
-/** For responses that never change. */
-export const immutable = 'public, max-age=31536000, immutable'
 /** For responses that clients must revalidate on every use. */
 export const revalidate = 'no-cache'
 

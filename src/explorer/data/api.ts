@@ -7,7 +7,7 @@ import { reloadIfChanged } from './reload.ts'
 
 /** No trailing slash. A proxy may serve the node under a path prefix. */
 export const ownNode = new URL('.', location.href.replace(/[?#].*$/, '')).href.replace(/\/$/, '')
-/** Final blocks are cached as immutable, but a different network may have reused this address. */
+/** Nodes of 0.9.0 let caches keep final blocks for a year, but a different network may have reused this address. */
 const fresh = { cache: 'no-cache' } as const
 export const client = new Client({
   nodes: [ownNode],

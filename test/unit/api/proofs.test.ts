@@ -41,7 +41,7 @@ test('every proof route answers what the verifier takes', async (t) => {
   assert.match(elsewhere.body, /No final message with this id was found on this node in block 2/)
 })
 
-test('a proof that stays as it is may be kept for good, and is not sent again to those who have it', async (t) => {
+test('a proof that stays as it is must be revalidated, and is not sent again to those who have it', async (t) => {
   const chain = await chainOf(blocks)
   const { get } = callsTo(t, {}, new ChainNode(chain))
   const [id] = await idsOf(chain, 1)
@@ -53,7 +53,7 @@ test('a proof that stays as it is may be kept for good, and is not sent again to
     `/v1/trie/${key}/proof?height=2`,
   ]) {
     const { headers } = await get(url)
-    assert.match(String(headers['cache-control']), /immutable/, url)
+    assert.equal(headers['cache-control'], 'no-cache', url)
     const again = await get(url, { 'if-none-match': String(headers.etag) })
     assert.deepEqual([again.statusCode, again.body, again.headers.etag], [304, '', headers.etag], url)
   }

@@ -50,10 +50,10 @@ test('shows genesis, and the latest block', async (t) => {
   assert.equal((await get(`/v1/blocks/${'ab'.repeat(32)}`)).statusCode, 404)
 })
 
-test('lets caches keep a block for good, and the latest one only to ask again', async (t) => {
+test('makes caches revalidate every block, since the chain may have been recreated', async (t) => {
   const { get } = callsTo(t, {}, await withBlocks(1))
   const block = await get('/v1/blocks/1')
-  assert.equal(block.headers['cache-control'], 'public, max-age=31536000, immutable')
+  assert.equal(block.headers['cache-control'], 'no-cache')
   const latest = await get('/v1/blocks/latest')
   assert.equal(latest.headers['cache-control'], 'no-cache')
   const etag = String(block.headers.etag)
