@@ -121,9 +121,7 @@ class MessageStream {
       if ((index + 1) % linesPerTurn === 0) await writes.pass(linesPerTurn * messageCostBytes)
       this.#group.push(messageOfLine(line, index))
       this.#groupBytes += line.length
-      const isYoung = options.now() - this.#groupSinceMs < maxGroupAgeMs
-      if (this.#group.length >= maxGroupMessages || this.#groupBytes >= maxGroupBytes || !isYoung)
-        await flush()
+      if (this.#group.length >= maxGroupMessages || this.#groupBytes >= maxGroupBytes) await flush()
     }
   }
 
