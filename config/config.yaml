@@ -55,11 +55,11 @@
 #closed: off
 
 # Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).
-# (DISEQ_PERMISSIONED)
+# On by default while its accounts restrict reading. (DISEQ_PERMISSIONED)
 #permissioned: off
 
-# Whether the node refuses to start without its accounts file (docs/run/accounts.md). "diseq accounts add"
-# turns it on. (DISEQ_REQUIRE_ACCOUNTS)
+# Whether the node refuses to start without its accounts file (docs/run/accounts.md). On by default once it
+# has had accounts. (DISEQ_REQUIRE_ACCOUNTS)
 #requireAccounts: off
 
 # The accounts file. In config.yaml, a relative path starts at the home. With another path, requireAccounts

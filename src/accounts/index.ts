@@ -13,6 +13,7 @@ export {
   grants,
   loopholesOf,
   type Need,
+  restrictsReading,
   type Terms,
 } from './terms.ts'
 export { newToken, tokenHashOf, tokenPrefix } from './tokens.ts'

@@ -61,6 +61,11 @@ export function grants(terms: Terms, need: Need): boolean {
   return covers(terms, need.namespace)
 }
 
+/** Whether some messages are readable only with an account. */
+export function restrictsReading({ anonymousClients = { read: 'all' } }: AccountsFile): boolean {
+  return !grants(anonymousClients, 'all')
+}
+
 /** The namespaces on an account's bill. One that only reads, and may read everything, gets everybody's. */
 export function billedPatterns(terms: Terms): readonly string[] {
   const isObserver = terms.read === 'all' && !grants(terms, 'write')
@@ -77,7 +82,7 @@ export function loopholesOf(
   const peers = entries.flatMap((entry) => entry.peers ?? [])
   const isPublic = anonymousClients.read === 'all'
   const loopholes = {
-    'any peer can read everything (set permissioned: on)': !isPublic && !node.isPermissioned,
+    'any peer can read everything (remove permissioned: off)': !isPublic && !node.isPermissioned,
     'clients without a token can read everything (restrict anonymousClients)':
       isPublic && entries.some(({ read }) => read === 'own'),
     "clients without a token can write to accounts' namespaces (restrict anonymousClients)":

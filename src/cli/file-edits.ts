@@ -14,8 +14,6 @@ interface Wording {
   readonly remedy: string
 }
 
-const waitMaxMs = 5_000
-
 /** Otherwise one command could undo another's simultaneous change. */
 export async function whileLocked<T>(
   path: string,
@@ -37,7 +35,10 @@ export async function whileLocked<T>(
   }
 }
 
-export async function until(condition: () => boolean | Promise<boolean>): Promise<boolean> {
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  waitMaxMs = 5_000,
+): Promise<boolean> {
   for (let waitedMs = 0; waitedMs < waitMaxMs; waitedMs += 50) {
     if (await condition()) return true
     await pause(50)

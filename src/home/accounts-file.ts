@@ -80,7 +80,7 @@ export function accountsOfHome(home: string, settings: Settings): AccountsFile |
 
 /** The error for a required accounts file that is not there. */
 export function missingAccounts(path: string, settings: Settings): HomeError {
-  const isKept = sourceOf(settings, 'requireAccounts') === 'guards.yaml'
+  const isKept = settings.kept.requireAccounts === 'on'
   const cause = isKept ? ', but this node or its network has had accounts' : ''
   const remedy =
     'restore it, start a new one with "diseq accounts add NAME --new-file", or set requireAccounts to off'
@@ -99,7 +99,9 @@ export function sizeOf(text: string): number | undefined {
   const [, digits = '', prefix, binary] = size.exec(text) ?? []
   const power = prefix === undefined ? 0 : 1 + 'kmgtp'.indexOf(prefix.toLowerCase())
   const bytes = Math.round(Number(digits.replace(/[_ ]/g, '')) * (binary ? 1024 : 1000) ** power)
-  return digits !== '' && Number.isFinite(bytes) ? bytes : undefined
+  // In many languages, the point in `1.000` separates thousands.
+  const isAmbiguous = (prefix === undefined ? /\.\d+$/ : /^[1-9]\d{0,2}\.000$/).test(digits)
+  return digits !== '' && Number.isFinite(bytes) && !isAmbiguous ? bytes : undefined
 }
 
 class Reader {
@@ -183,15 +185,16 @@ class Reader {
       )
     if (field === 'read')
       return check(node, 'none, own or all', (text) => /^(none|own|all)$/.exec(text.toLowerCase())?.[0])
-    if (quotaFields.includes(field)) return check(node, 'a size such as 20GB or 500 MiB', sizeOf)
+    if (quotaFields.includes(field))
+      return check(node, 'a size such as 20GB, 500 MiB or 1000, without a thousands separator', sizeOf)
     const list = this.#resolved(node)
     return (isSeq(list) ? list.items : [node]).map((item) => {
-      if (field === 'namespaces')
-        return check(
-          item,
-          `a list of names of up to ${maxNamespaceBytes} bytes, with * only at the end`,
-          patternOf,
-        )
+      if (field === 'namespaces') {
+        const expected = `a list of names of up to ${maxNamespaceBytes} bytes, with * only at the end`
+        const pattern = check(item, expected, patternOf)
+        requireOneName(this.#resolved(item), isSeq(list) ? /,/ : /[,\s]/, name)
+        return pattern
+      }
       const id =
         field === 'tokens'
           ? check(item, 'a list of SHA-256 hashes of tokens, as "diseq accounts add" writes them', hashOf)
@@ -255,6 +258,15 @@ function requireKnown(
         key,
         `${name} has no field ${field}${suggestion(field, known)}; it takes ${known.join(', ')}`,
       )
+}
+
+/** YAML reads `a, b` as one value, where its author probably meant two. */
+function requireOneName(node: unknown, separator: RegExp, account: string): void {
+  if (isScalar(node) && node.type === 'PLAIN' && separator.test(String(node.value)))
+    throw new Fault(
+      node,
+      `${account}: namespaces: this looks like several names; list them as in "namespaces: [orders, invoices]", or put a single name in double quotes`,
+    )
 }
 
 function patternOf(text: string): string | undefined {

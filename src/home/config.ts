@@ -113,10 +113,11 @@ export function reloadSettings(
       `${paths.config}: the file is empty; restore it, or delete it to use the defaults`,
     )
   const chosen = { ...file, ...environment, ...flags }
-  const kept: Partial<NodeConfig> =
+  const recorded: Partial<NodeConfig> =
     chosen.keepGuards !== 'off' && isThere(paths.guards)
       ? { keepGuards: 'on', ...readConfigFile(readTextFile(paths.guards), paths.guards) }
       : {}
+  const kept = isThere(paths.hadAccounts) ? { ...recorded, requireAccounts: 'on' as const } : recorded
   const isClosedChain = chosen.closed === undefined && isClosedGenesis(paths.genesis)
   const decided = guardOptions({ chosen, kept }, isClosedChain)
   // No source may readmit a peer that another denies.

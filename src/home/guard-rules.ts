@@ -6,7 +6,7 @@ export type Guard = 'closed' | 'permissioned' | 'requireAccounts'
 export interface GuardSources {
   /** What the operator has set, in config.yaml, variables or flags. */
   readonly chosen: Partial<NodeConfig>
-  /** From guards.yaml. */
+  /** From guards.yaml, and `requireAccounts` if the node has had accounts. */
   readonly kept: Partial<NodeConfig>
 }
 
@@ -27,6 +27,14 @@ export function guardOptions(
     requireAccounts: decide('requireAccounts', closed === 'on' || isElsewhere),
     keepGuards: decide('keepGuards', closed === 'on' || isElsewhere),
   }
+}
+
+/** `by-accounts`: nothing has decided the option, so the node is permissioned while its accounts restrict reading. */
+export function permissioningOf({
+  config,
+  chosen,
+}: Pick<GuardSources, 'chosen'> & { readonly config: NodeConfig }): 'on' | 'off' | 'by-accounts' {
+  return config.permissioned === 'on' ? 'on' : (chosen.permissioned ?? 'by-accounts')
 }
 
 /** The guards that a node is without and would adopt, because its operator has not turned them off. */

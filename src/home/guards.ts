@@ -1,6 +1,6 @@
 // Writes guards.yaml, which config.ts reads: the guards that a node has had, so that it does not start without them when a
 // flag, a variable or a file is lost (docs/run/permissioned.md).
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { stringify } from 'yaml'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { homePaths } from './home-paths.ts'
@@ -18,6 +18,15 @@ export function recordGuards(home: string, config: Pick<NodeConfig, (typeof keys
     .map((key) => stringify({ [key]: config[key] }, { lineWidth: 0 }))
   const text = [introduction, ...lines].join('')
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) replaceFileSync(path, text)
+}
+
+/** Records which accounts file the node has, with or without `keepGuards`.
+ *  @param accountsFile undefined if it has none. @throws the system error */
+export function recordAccounts(home: string, accountsFile: string | undefined): void {
+  const path = homePaths(home).hadAccounts
+  if (accountsFile === undefined) rmSync(path, { force: true })
+  else if (!existsSync(path) || readFileSync(path, 'utf8') !== accountsFile)
+    replaceFileSync(path, accountsFile)
 }
 
 /** Turns `keepGuards` on for a stopped node. Unlike its variable, the file does not stop an older release during a rollback.

@@ -96,11 +96,11 @@ const options = {
   }),
   permissioned: option(oneOf(['off', 'on']), 'off', peers, {
     description:
-      'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).',
+      'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md). On by default while its accounts restrict reading.',
   }),
   requireAccounts: option(oneOf(['off', 'on']), 'off', peers, {
     description:
-      'Whether the node refuses to start without its accounts file (docs/run/accounts.md). "diseq accounts add" turns it on.',
+      'Whether the node refuses to start without its accounts file (docs/run/accounts.md). On by default once it has had accounts.',
   }),
   accountsFile: option(filePath, 'accounts.yaml', peers, {
     description:

@@ -142,6 +142,8 @@ interface ValidatorPeers {
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
+  /** The node is also permissioned while its accounts restrict reading, because a peer receives every block. */
+  readonly isPermissionedByAccounts?: boolean
   /** Announced to peers: see `Guards`. A closed node exchanges no messages with unconfirmed validators (protocol C7). */
   readonly isClosed?: boolean
   /** Peer ids, each of which may be followed by `@` and its owner. */

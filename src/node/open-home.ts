@@ -1,4 +1,5 @@
 // Opens the state in a node's home directory: the database, the validator sets and the signing keys.
+import { checkAccessSettings, markUpgraded } from '../home/access-checks.ts'
 import { checkpointIn } from '../home/checkpoint.ts'
 import { checkFaultModel, type Settings } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
@@ -76,6 +77,12 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const genesis = readGenesisFile(paths.genesis)
   checkFaultModel(node.config, genesis.faultModel)
   const localIdentity = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
+  checkAccessSettings(home, node.settings)
+  try {
+    markUpgraded(home)
+  } catch (error) {
+    log.warn({ error }, 'cannot record that the home is upgraded')
+  }
   const { level, store, old, peerFile, namespaces } = await openDatabase({
     home,
     localIdentity,

@@ -21,7 +21,7 @@ test('an operator sees who has access, and ends it', async (t) => {
   const network = await TestNetwork.make(t, { powers: [3, 1], environment })
   const [anna, ben] = [network.node(0), network.node(1)]
   const benId = ben.p2pAddress.split('/').at(-1) ?? ''
-  const app = await run(anna, 'accounts add app --read all')
+  const app = await run(anna, 'accounts add app --read all --namespace app/*')
   const monitor = bearer(await run(anna, 'accounts add prometheus --monitor'))
   const shows = (row: RegExp) => waitFor(`a row like ${row}`, async () => row.test(await run(anna, 'access')))
   const isAlarmed = async () => (await anna.get('/v1/status', monitor)).text.includes('DiseqDuplicatePeer')

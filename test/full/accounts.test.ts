@@ -356,14 +356,17 @@ test('followers write through an account or the allowlist of one validator, unti
 })
 
 test('an open node disconnects a removed peer, and a flag overrides the allowlist of the file', async (t) => {
-  const network = await TestNetwork.make(t, { powers: [1] })
+  const network = await TestNetwork.make(t, { powers: [1], config: { permissioned: 'off' } })
   const host = network.node(0)
   const [fixed, removed] = [await network.addFollower(host), await network.addFollower(host)]
   const { config } = homePaths(host.home)
   const configText = readFileSync(config, 'utf8')
   appendFileSync(config, `allowlist: [${idOf(fixed)}]\n`)
   await Promise.all([host.start('--allowlist', idOf(fixed)), fixed.start(), removed.start()])
-  await setAccounts(host.home, { accounts: { admin, bolt: { peers: [idOf(removed)], read: 'all' } } })
+  await setAccounts(host.home, {
+    ...closed,
+    accounts: { admin, bolt: { peers: [idOf(removed)], read: 'all' } },
+  })
   for (const follower of [fixed, removed]) await waitFor('it is connected', () => isConnected(host, follower))
   writeFileSync(config, `${configText}allowlist: []\n`)
   await waitFor('the config is read', () => host.log.some((line) => /--allowlist overrides/.test(line)))

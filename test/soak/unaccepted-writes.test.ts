@@ -19,9 +19,10 @@ test('a follower without an account refuses writes after a minute, and a slow on
   const network = await TestNetwork.running(t, { powers: [1] })
   const host = network.node(0)
   const [refused, slow] = [await network.addFollower(host), await network.addFollower(host)]
+  const anonymousClients = { read: 'all' } as const
   const peers = [slow.p2pAddress.split('/').at(-1) as PeerId]
   const accounts = { slow: { peers, read: 'all', bytesPerDay: 500 * 86_400, burstBytes: 4_000 } } as const
-  await setAccounts(host.home, { anonymousPeers: { bytesPerDay: 0 }, accounts })
+  await setAccounts(host.home, { anonymousClients, anonymousPeers: { bytesPerDay: 0 }, accounts })
   await Promise.all([refused, slow].map((node) => node.start().then(() => waitForReady(node.url))))
   const { text } = await post(refused)
   // Single messages would share a few batches, which the quota covers. Each group is a batch of its own.
@@ -35,7 +36,7 @@ test('a follower without an account refuses writes after a minute, and a slow on
   const client = new Client({ nodes: [refused.url, host.url] })
   await client.send({ data: randomBytes(8) }, { isFinalAwaited: true })
 
-  await setAccounts(host.home, { accounts })
+  await setAccounts(host.home, { anonymousClients, anonymousPeers: {}, accounts })
   assert.equal((await client.wait(JSON.parse(text).ids[0])).state, 'final')
   await waitFor('it accepts writes again', async () => (await post(refused)).status === 202)
 })

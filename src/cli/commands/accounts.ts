@@ -1,30 +1,15 @@
 // `diseq accounts`: edits a node's accounts file, keeping its comments. A running node reloads the file by itself.
-import { statSync } from 'node:fs'
-import { resolve } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type Document, isMap } from 'yaml'
+import { isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
-import {
-  accountsDocument,
-  accountsOfHome,
-  accountsText,
-  missingAccounts,
-  newAccountsText,
-  readAccountsFile,
-  sizeOf,
-} from '../../home/accounts-file.ts'
+import { checkAccessSettings, requireAnonymousEntries } from '../../home/access-checks.ts'
+import { accountsOfHome, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
 import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
-import { accountsPathOf, loadSettings, readConfigFile, type Settings, sourceOf } from '../../home/config.ts'
-import { homePaths } from '../../home/home-paths.ts'
-import { quietly } from '../../home/root-access.ts'
-import { isThere, plainValue, readTextFile, withHomeFolder } from '../../home/text.ts'
-import { behindLinks } from '../../storage/whole-file.ts'
+import { permissioningOf } from '../../home/guard-rules.ts'
+import { isThere, readTextFile } from '../../home/text.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { rewrite, until, whileLocked } from '../file-edits.ts'
-import { formatText, plural, table } from '../format.ts'
-import { isHome, requireHome } from '../home-folder.ts'
+import { formatText, plural, shellWord, table } from '../format.ts'
 import { ownerOption } from '../owners.ts'
 import {
   changeEntry,
@@ -33,7 +18,9 @@ import {
   isAnonymous,
   requireExactChange,
 } from './accounts/entry-edits.ts'
+import { type Change, type EditOptions, edit, type Target, targetOf } from './accounts/file-edit.ts'
 import { confirmation, ownerNames, ownerOf } from './accounts/ownership.ts'
+import { patternText, requireNamedRights, rightsText } from './accounts/rights.ts'
 
 interface Options extends CommonOptions {
   readonly home?: string
@@ -60,17 +47,6 @@ interface AddOptions extends TermsOptions {
   readonly newFile?: true
 }
 
-/** The file that a command works on. */
-type Target =
-  /** The home's node uses it. */
-  | { readonly kind: 'of-home'; readonly path: string; readonly home: string; readonly settings: Settings }
-  /** Such as the source of a Kubernetes Secret. */
-  | { readonly kind: 'apart'; readonly path: string }
-
-/** Returns a check of the changed file, which throws to leave the file as it was. */
-type Change = (document: Document, file: AccountsFile) => (changed: AccountsFile) => void
-
-const wording = { subject: 'the accounts', remedy: 'change its source with --accounts-file' }
 const monitorTerms = { bytesPerDay: '0', read: 'none', monitor: 'on' } as const
 
 export function addAccountsCommand(program: Command, context: Context): void {
@@ -105,7 +81,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
     ).conflicts(['bytesPerDay', 'burstBytes', 'monitor'])
   command('add', 'add an account, and print its token')
     .argument('<name>', "the account's name, which appears in metrics")
-    .option('--bytes-per-day <size>', 'its quota; 0 for no writes', size, '1GB')
+    .option('--bytes-per-day <size>', 'its quota; 0 for no writes (default: 1GB)', size)
     .option('--burst-bytes <size>', "unused quota that may accumulate (default: an hour's)", size)
     .option(
       '--namespace <name>',
@@ -144,8 +120,8 @@ export function addAccountsCommand(program: Command, context: Context): void {
   command('remove', 'remove an account, which revokes its tokens and disconnects its peers')
     .argument('<name>', "the account's name")
     .action(async (name: string, options: Options) => {
-      const target = targetOf(options, context)
-      await edit(target, context, (document, before) => {
+      const target = targetOf(options, context.terminal)
+      await edit(target, context.terminal, (document, before) => {
         if (!Object.hasOwn(before.accounts ?? {}, name))
           throw new UsageError(`${target.path} has no account ${name}`)
         document.deleteIn(['accounts', name])
@@ -153,22 +129,33 @@ export function addAccountsCommand(program: Command, context: Context): void {
       })
       context.terminal.print(options.json ? JSON.stringify({ removed: name }) : `Removed ${name}.`)
     })
-  command('list', 'list the accounts, and check their file').action((options: Options) =>
-    list(options, context),
+  command('list', 'list the accounts, and check that a node would start with them').action(
+    (options: Options) => list(options, context),
   )
 }
 
 async function add(name: string, options: AddOptions, { terminal }: Context): Promise<void> {
   const { burstBytes, readOnly, peer: peers } = options
-  const bytesPerDay = readOnly ? '0' : options.bytesPerDay
+  const bytesPerDay = readOnly ? '0' : (options.bytesPerDay ?? '1GB')
+  const writeOptions = [options.bytesPerDay, readOnly, burstBytes, peers]
+  // `--read all` alone looks like an auditor's account, yet the defaults would let it write.
+  if (
+    options.read?.trim().toLowerCase() === 'all' &&
+    namespacesOf(options) === undefined &&
+    !writeOptions.some(Boolean)
+  )
+    throw new UsageError(
+      `--read all does not say whether ${name} may write; add --read-only, or --namespace ${shellWord(`${name}/*`)}`,
+    )
   const given = namespacesOf(options)
   const namespaces = given === undefined && readOnly ? null : given
   const token = peers === undefined ? newToken() : undefined
-  const target = targetOf(options, { terminal })
+  const target = targetOf(options, terminal)
   const isNew = !isThere(target.path)
   const home = target.kind === 'of-home' ? target.home : undefined
   const owner = await ownerOf(options.of, home, terminal)
   const confirm = owner ? undefined : await confirmation(home, name)
+  let rights = ''
   const change: Change = (document, before) => {
     if (Object.hasOwn(before.accounts ?? {}, name))
       throw new UsageError(`${target.path} already has an account ${name}`)
@@ -189,17 +176,26 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
     document.setIn(['accounts', name], document.createNode(entry))
     return (after) => {
       requireExactChange(name, {}, { before, after })
+      requireAnonymousEntries(
+        after,
+        target.path,
+        target.kind === 'of-home' ? target.settings.config : undefined,
+      )
+      rights = rightsText(name, entriesOf(after).get(name) ?? {})
       confirm?.()
     }
   }
-  await edit(target, { terminal }, change, options)
-  if (isNew) terminal.note(`Created ${target.path}. Clients and peers now need an account.`)
-  // `--read` alone looks like an auditor's account.
-  if (options.read !== undefined && namespaces === undefined && sizeOf(bytesPerDay ?? '') !== 0)
-    terminal.note(`${name} may also write to ${name}/*; --read-only forbids that.`)
-  terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
+  await edit(target, terminal, change, { newFile: options.newFile, isGrant: true })
+  if (isNew) terminal.note(`Created ${target.path}. ${newFileEffect(target)}`)
+  terminal.note(`Added ${name}. ${rights}${token === undefined ? '' : ' Its token is shown only once:'}`)
   if (options.json) terminal.print(JSON.stringify({ name, token }))
   else if (token !== undefined) terminal.print(token)
+}
+
+function newFileEffect(target: Target): string {
+  return target.kind === 'of-home' && permissioningOf(target.settings) === 'off'
+    ? 'Clients now need an account. Any peer can still read everything, because permissioned is off.'
+    : 'Clients and peers now need an account.'
 }
 
 /** `null` for all namespaces. */
@@ -211,7 +207,7 @@ function namespacesOf({ namespace, allNamespaces }: TermsOptions): readonly stri
 async function set(name: string, options: TermsOptions, context: Context): Promise<void> {
   const { burstBytes, read, readOnly } = options
   const bytesPerDay = readOnly ? '0' : options.bytesPerDay
-  const target = targetOf(options, context)
+  const target = targetOf(options, context.terminal)
   const isUnlimited = bytesPerDay === 'unlimited'
   const changes: FieldChanges = {
     bytesPerDay: isUnlimited ? null : bytesPerDay,
@@ -223,24 +219,35 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
   }
   if (Object.values(changes).every((value) => value === undefined))
     throw new UsageError('nothing to change: pass an option such as --bytes-per-day')
-  const isClosed = target.kind === 'of-home' && closesAccounts(target.settings.config)
-  await editEntry(name, target, context, (_, file) => {
-    if (name !== 'anonymousClients' || file.anonymousClients !== undefined || changes.read !== undefined)
-      return changes
-    // A new entry keeps the rights of an absent one, which reads everything on an open node and nothing on a closed one.
-    if (target.kind === 'apart')
-      context.terminal.note(`The new ${name} may read everything. For a closed node, set --read none too.`)
-    return { ...changes, read: isClosed ? 'none' : 'all' }
-  })
-  context.terminal.print(options.json ? JSON.stringify({ changed: name }) : `Changed ${name}.`)
+  const entry = await editEntry(name, target, context, (_, file) =>
+    name === 'anonymousClients' && file.anonymousClients === undefined && changes.read === undefined
+      ? { ...changes, ...absentClientTerms(target) }
+      : changes,
+  )
+  const { tokens: _, peers: __, ...rights } = entry
+  context.terminal.print(
+    options.json
+      ? JSON.stringify({ changed: name, ...rights })
+      : `Changed ${name}. ${rightsText(name, entry)}`,
+  )
+}
+
+/** A new `anonymousClients` keeps the right of an absent one, which reads everything on an open node and nothing on a closed
+ *  one. @throws UsageError if the node is unknown. */
+function absentClientTerms(target: Target): FieldChanges {
+  if (target.kind === 'apart')
+    throw new UsageError(
+      `${target.path} does not say what anonymousClients may read; add --read none or --read all`,
+    )
+  return { read: closesAccounts(target.settings.config) ? 'none' : 'all' }
 }
 
 async function rotate(name: string, options: RotateOptions, context: Context): Promise<void> {
   const token = newToken()
-  await editTokens(name, options, context, (tokens) => [
-    ...(options.revoke ? [] : tokens),
-    tokenHashOf(token),
-  ])
+  const kept = (tokens: readonly string[]) => (options.revoke ? [] : tokens)
+  await editTokens(name, options, context, (tokens) => [...kept(tokens), tokenHashOf(token)], {
+    isGrant: !options.revoke,
+  })
   context.terminal.note(
     options.revoke
       ? `Revoked the old tokens of ${name}. The new one is shown only once:`
@@ -266,107 +273,49 @@ function editTokens(
   options: Options,
   context: Context,
   tokensAfter: (tokens: readonly string[]) => readonly string[],
-): Promise<void> {
+  editOptions?: EditOptions,
+): Promise<AccountEntry> {
   if (isAnonymous(name)) throw new UsageError(`${name} has no tokens`)
-  return editEntry(name, targetOf(options, context), context, ({ tokens = [] }) => ({
-    tokens: tokensAfter(tokens),
-  }))
+  const changesOf = ({ tokens = [] }: AccountEntry) => ({ tokens: tokensAfter(tokens) })
+  return editEntry(name, targetOf(options, context.terminal), context, changesOf, editOptions)
 }
 
-function editEntry(
+/** Resolves with the entry as the node applies it. */
+async function editEntry(
   name: string,
   target: Target,
-  context: Context,
+  { terminal }: Context,
   changesOf: (entry: AccountEntry, file: AccountsFile) => FieldChanges,
-): Promise<void> {
+  editOptions?: EditOptions,
+): Promise<AccountEntry> {
   if (!isThere(target.path))
     throw new UsageError(`${target.path}: not found; "diseq accounts add" creates it`)
-  return edit(target, context, (document, before) => {
+  const appliedIn = (file: AccountsFile) =>
+    entriesOf(target.kind === 'of-home' ? effectiveAccounts(file, target.settings.config) : file).get(name) ??
+    {}
+  let applied: AccountEntry = {}
+  const change: Change = (document, before) => {
     const entry = entriesOf(before).get(name)
     if (entry === undefined) throw new UsageError(`${target.path} has no account ${name}`)
     const changes = changesOf(entry, before)
     changeEntry(document, name, changes)
-    return (after) => requireExactChange(name, changes, { before, after })
-  })
-}
-
-function targetOf({ home, accountsFile = '' }: Options, { terminal }: Pick<Context, 'terminal'>): Target {
-  const given = withHomeFolder(plainValue(accountsFile))
-  if (given !== '' && (home === undefined || !isHome(home))) return { kind: 'apart', path: given }
-  if (home === undefined) throw new UsageError('no accounts file is named: pass --home or --accounts-file')
-  requireHome(home)
-  // Not this shell's variables: a node runs with those of its service, and records its accounts file in guards.yaml.
-  const settings = loadSettings({ home, env: {} })
-  const path = accountsPathOf(home, settings.config)
-  if (given === '' || resolve(behindLinks(given)) === resolve(behindLinks(path)))
-    return { kind: 'of-home', path, home, settings }
-  terminal.note(`The accountsFile of ${home} is ${path}, not ${given}.`)
-  return { kind: 'apart', path: given }
-}
-
-/** Resolves once a running node has reloaded the file. */
-async function edit(
-  target: Target,
-  { terminal }: Pick<Context, 'terminal'>,
-  change: Change,
-  { newFile }: Pick<AddOptions, 'newFile'> = {},
-): Promise<void> {
-  if (target.kind === 'apart') return whileLocked(target.path, () => apply(target.path, change), wording)
-  const { home, path, settings } = target
-  const { token, processId } = homePaths(home)
-  const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
-  const isRequired = settings.config.requireAccounts === 'on'
-  const before = await whileLocked(
-    path,
-    () => {
-      const before = loadedAt()
-      // A lost file must not be replaced by one without its accounts.
-      const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
-      if (mayBeLost && !newFile) throw missingAccounts(path, settings)
-      apply(path, change)
-      // An operator who has turned the option off allows anonymous writes on purpose.
-      if (!isRequired && settings.layers.file.requireAccounts === undefined) requireAccounts(home, terminal)
-      return before
-    },
-    wording,
-  )
-  if (!(await until(() => !isThere(processId) || loadedAt() !== before)))
-    terminal.note('The node has not reloaded the file; if it is running, "diseq status" says why.')
-}
-
-/** Writes the file only if it is valid, before and after the change. */
-function apply(path: string, change: Change): void {
-  const text = isThere(path) ? readTextFile(path) : newAccountsText
-  const document = accountsDocument(text)
-  const check = change(document, readAccountsFile(text, path))
-  const changed = accountsText(document)
-  let file: AccountsFile
-  try {
-    file = readAccountsFile(changed, path)
-  } catch (error) {
-    throw new UsageError((error as Error).message.slice(path.length).replace(/^, line \d+: /, ''))
+    return (after) => {
+      requireExactChange(name, changes, { before, after })
+      applied = appliedIn(after)
+      requireNamedRights(name, changes, appliedIn(before), applied)
+    }
   }
-  check(file)
-  rewrite(path, changed)
-}
-
-function requireAccounts(home: string, terminal: Context['terminal']): void {
-  const { config: path } = homePaths(home)
-  const text = isThere(path) ? readTextFile(path) : ''
-  const line = [/^requireAccounts *:.*$/m, /^#requireAccounts: off$/m].find((form) => form.test(text))
-  const setting = 'requireAccounts: on'
-  const changed = line === undefined ? `${text.trimEnd()}\n${setting}\n` : text.replace(line, setting)
-  const expected = () => ({ ...readConfigFile(text, path), requireAccounts: 'on' })
-  if (quietly(() => isDeepStrictEqual(readConfigFile(changed, path), expected()))) rewrite(path, changed)
-  else terminal.note(`Set "${setting}" in ${path}, whose layout this command cannot change.`)
+  await edit(target, terminal, change, editOptions)
+  return applied
 }
 
 async function list(options: Options, { terminal }: Context): Promise<void> {
-  const target = targetOf(options, { terminal })
+  const target = targetOf(options, terminal)
   const file =
     target.kind === 'apart'
       ? readAccountsFile(readTextFile(target.path), target.path)
       : effectiveAccounts(accountsOfHome(target.home, target.settings) ?? {}, target.settings.config)
+  if (target.kind === 'of-home') checkAccessSettings(target.home, target.settings)
   const entries = entriesOf(file).set('anonymousPeers', { ...file.anonymousPeers, read: 'all' })
   const rows = [...entries].map(([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
     name,
@@ -383,7 +332,7 @@ async function list(options: Options, { terminal }: Context): Promise<void> {
   const cells = rows.map(({ name, bytesPerDay, namespaces, read, monitor, tokenCount, peers, owner }) => [
     name,
     bytesPerDay?.toLocaleString('en') ?? 'unlimited',
-    formatText(namespaces?.join(' ') ?? 'all'),
+    formatText(namespaces?.map(patternText).join(' ') ?? 'all'),
     monitor !== 'on' || read === 'all' ? read : read === 'none' ? 'metrics' : `${read}, metrics`,
     [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' ') +
       (owner ? `, of ${formatText(owners.get(owner) ?? owner)}` : ''),

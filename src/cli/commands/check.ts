@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { CheckStage, OnProgress } from '../../check/check.ts'
-import { accountsOfHome } from '../../home/accounts-file.ts'
+import { checkAccessSettings } from '../../home/access-checks.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
@@ -46,7 +46,7 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
     onProgress: progressOn(terminal, checkStages),
   })
   try {
-    accountsOfHome(home, loadSettings({ home, env: {} }))
+    checkAccessSettings(home, loadSettings({ home, env: {} }))
   } catch (error) {
     // Not a problem of the chain: a copy of a home is often checked where its accounts file is not.
     terminal.note(`The node would not start: ${lineOf(error)}.`)

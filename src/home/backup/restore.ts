@@ -27,6 +27,7 @@ import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, loadConfig } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
+import { markUpgraded } from '../access-checks.ts'
 import { keepGuards } from '../guards.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
@@ -121,6 +122,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     await updateContacts(restoring)
     if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
     const kept = isUpdate ? [] : await restoreFiles(restoring)
+    withRightsFor(home, markUpgraded)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) withRightsFor(home, (own) => writeKeys(own, randomKeys()))
     const missingAccountsFile =
@@ -305,7 +307,7 @@ async function updateContacts({ directory, home, contents }: Restoring): Promise
 function giveHome({ home, owner }: Restoring): void {
   const { signingRecord } = homePaths(home)
   const lock = `${signingRecord}.lock`
-  const own = [...fileNames, 'keys'].map((name) => join(home, name))
+  const own = [...fileNames, 'keys', 'upgraded'].map((name) => join(home, name))
   const paths =
     currentRestriction() === undefined
       ? [...own, signingRecord, ...readdirSync(lock).map((name) => join(lock, name)), lock, `${home}/.`]

@@ -9,6 +9,7 @@ import {
   tokenHashOf,
 } from '../../accounts/index.ts'
 import type { WarningView } from '../../api/index.ts'
+import { requireAnonymousEntries } from '../../home/access-checks.ts'
 import {
   accountsOfHome,
   awaitsAccounts,
@@ -17,7 +18,7 @@ import {
 } from '../../home/accounts-file.ts'
 import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, reloadSettings, sourceOf } from '../../home/config.ts'
-import { recordGuards } from '../../home/guards.ts'
+import { recordAccounts, recordGuards } from '../../home/guards.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
 import { requestsNamespace } from '../../membership/board.ts'
 import type { Network } from '../../network/index.ts'
@@ -52,7 +53,9 @@ export class AccountsWatch {
       log.warn({ path }, 'this node is closed and has no accounts yet; add one with "diseq accounts add"')
     }
     this.#watch = new FileWatch(path, () => {
-      this.#apply(readAccountsFile(readTextFile(path), path))
+      const changed = readAccountsFile(readTextFile(path), path)
+      requireAnonymousEntries(changed, path, config)
+      this.#apply(changed)
       log.info({ path }, 'reloaded the access rules')
     })
     parts.add(this.#watch.start())
@@ -66,13 +69,11 @@ export class AccountsWatch {
       return
     }
     this.#apply(file)
-    if (config.requireAccounts === 'off' && config.keepGuards === 'off')
-      log.warn({}, 'without accounts.yaml this node would start open; set requireAccounts to on')
   }
 
   warnings(): WarningView[] {
     const { file } = this.#accounts
-    const isPermissioned = this.#home.config.permissioned === 'on'
+    const { isPermissioned } = this.#network.guards
     const isTrusted = this.#network.access.isTrusted.bind(this.#network.access)
     // Anyone may write to the home's namespace, where only validators' signatures count.
     const { [homeAccount]: _, ...accounts } = file?.accounts ?? {}
@@ -110,17 +111,15 @@ export class AccountsWatch {
 
   #recordGuards(): void {
     const { home, config, settings, log } = this.#home
-    if (config.keepGuards === 'off') return
+    const hasAccounts = this.#accounts.file !== undefined
     // A chain id needs no record, and earlier releases refuse a file with this option.
     const closed = sourceOf(settings, 'closed') === undefined ? 'off' : config.closed
     try {
-      recordGuards(home, {
-        ...config,
-        closed,
-        requireAccounts: this.#accounts.file === undefined ? 'off' : 'on',
-      })
+      recordAccounts(home, hasAccounts ? config.accountsFile : undefined)
+      if (config.keepGuards === 'on')
+        recordGuards(home, { ...config, closed, requireAccounts: hasAccounts ? 'on' : 'off' })
     } catch (error) {
-      log.warn({ error }, 'cannot write guards.yaml')
+      log.warn({ error }, 'cannot record the guards')
     }
   }
 }

@@ -8,6 +8,7 @@ import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, loadSettings } from '../../home/config.ts'
 import { readDenials } from '../../home/denials-file.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
+import { permissioningOf } from '../../home/guard-rules.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { peerIdOfHome } from '../../home/keys.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
@@ -59,6 +60,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const isPermissioned = config.permissioned === 'on'
   const policy = {
     ...{ allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
+    isPermissionedByAccounts: permissioningOf(settings) === 'by-accounts',
     isClosed: isPermissioned && closesAccounts(config),
     incoming: () => [...incoming.open.keys()],
     signed: () => incoming.requests,

@@ -23,11 +23,13 @@ export class ConfigWatch {
   readonly #strays: readonly string[]
 
   /** Runs until the node stops. */
-  constructor(home: OpenHome, accounts: Accounts, network: Pick<Network, 'updateAccess'>) {
+  constructor(home: OpenHome, accounts: Accounts, network: Pick<Network, 'updateAccess' | 'guards'>) {
     const { paths, settings, parts, log } = home
     this.#home = home
     this.#accounts = accounts
     this.#latest = settings
+    if (settings.config.allowlist.length > 0 && !network.guards.isPermissioned)
+      log.warn({}, 'the allowlist keeps nobody out, because permissioned is off')
     this.#config = new FileWatch(paths.config, () => {
       // A lost file must not stand for the defaults.
       readTextFile(paths.config)

@@ -62,7 +62,10 @@ interface StartingNode {
 export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<void> {
   const { replica, accounts } = node
   const isRestored = home.role.signing?.gap !== undefined
-  const lacking = () => lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored })
+  const lacking = () =>
+    lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored }).filter(
+      (guard) => guard !== 'permissioned' || !node.network.guards.isPermissioned,
+    )
   if (lacking().length === 0) return
   let wasValidator = replica.validator !== undefined
   home.parts.add(

@@ -194,8 +194,22 @@ export default [
   },
   {
     name: 'change-spreads-by-alias',
-    patch: { file: 'cli/commands/accounts.ts', from: 'check(file)', to: '' },
+    patch: { file: 'cli/commands/accounts/file-edit.ts', from: 'check(file)', to: '' },
     killedBy: 'diseq accounts set never changes another account',
+  },
+  {
+    name: 'restricted-node-admits-any-peer',
+    patch: {
+      file: 'network/peers/access.ts',
+      from: 'file !== undefined && restrictsReading(file)',
+      to: 'false',
+    },
+    killedBy: 'a node is permissioned while its accounts restrict reading',
+  },
+  {
+    name: 'quota-grants-every-namespace',
+    patch: { file: 'cli/commands/accounts/rights.ts', from: 'if (gainsWrites &&', to: 'if (false &&' },
+    killedBy: 'an edit grants no right that it does not name',
   },
   {
     name: 'debt-unbounded',

@@ -10,6 +10,7 @@ import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
+import { diseq } from '../../support/operators.ts'
 import { tempDir } from '../../support/scope.ts'
 
 test('at a stopped node, undoing a denial adds nothing to the allowlist', async (t) => {
@@ -107,7 +108,7 @@ test('an id that a proposer has chosen to be refused can be denied as the refusa
 
 test('a denial is written, and reported, if the node stalls before or after the change', async (t) => {
   for (const answers of [0, 1]) {
-    const { idOf, run, config } = aStoppedHome(t)
+    const { folder, idOf, run, config } = aStoppedHome(t)
     const [view = ''] = (await run('access --json')).split('\n')
     // Mocks are restored oldest first, so a second one on top of the first would leave the first in place.
     t.mock.reset()
@@ -117,7 +118,12 @@ test('a denial is written, and reported, if the node stalls before or after the 
       if (String(url).endsWith('/v1/operator/access') && asked++ < answers) return new Response(view)
       throw new DOMException('The operation was aborted due to timeout', 'TimeoutError')
     })
-    assert.match(await run('access deny node1'), answers === 0 ? /^Denied/ : /^Denied.*does not respond/s)
+    if (answers === 0) assert.match(await run('access deny node1'), /^Denied/)
+    else {
+      const { code, out, err } = await diseq(['access', 'deny', 'node1', '--home', join(folder, 'node0')])
+      assert.equal(code, 1)
+      assert.match(out + err, /^Denied.*is changed, but the node does not respond/s)
+    }
     assert.deepEqual(config().denylist, [idOf('node1')])
     t.mock.reset()
   }
@@ -148,10 +154,11 @@ test("the restore of a signer's home lists no peers, and says to start the signe
   assert.match(shown, /the original signer can never start again.*Start the signer/s)
 })
 
-test('an auditor reads everything and writes nothing, and --read alone says that it grants writes', async (t) => {
+test('an auditor reads everything and writes nothing, and --read all alone is refused', async (t) => {
   const { run, fails } = aStoppedHome(t)
-  assert.doesNotMatch(await run('accounts add auditor --read-only'), /may also write/)
-  assert.match(await run('accounts add reader --read all'), /may also write to reader\/\*/)
+  assert.match(await run('accounts add auditor --read-only'), /may read everything, and write nothing/)
+  await fails('accounts add reader --read all', /add --read-only, or --namespace 'reader\/\*'/)
+  await run('accounts add reader --read all --namespace reader/*')
   await run('accounts add narrow --read-only --namespace acme/*')
   assert.match(
     await run('access'),

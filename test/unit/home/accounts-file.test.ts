@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { Alias } from 'yaml'
 import { Accounts, tokenHashOf } from '../../../src/accounts/index.ts'
 import { makeDump } from '../../../src/cli/commands/debug/debug-dump.ts'
-import { readAccountsFile } from '../../../src/home/accounts-file.ts'
+import { newAccountsText, readAccountsFile } from '../../../src/home/accounts-file.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { recordGuards } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
@@ -47,6 +47,7 @@ test('sizes, tokens, namespaces and indentation are read as people type them', (
     'no',
     'acme/*',
   ])
+  assert.deepEqual(acmeOf('namespaces: "a, b"')?.namespaces, ['a, b'])
   const tabs = `accounts:\n\tacme: &a\n\t\tread:\tALL\t# ours\n\tbolt: *a\n\tcleo: { read: all, peers: /ip4/192.0.2.1/tcp/1/p2p/${peer} }`
   const all = { read: 'all' }
   assert.deepEqual(readAccountsFile(tabs, 'a').accounts, {
@@ -100,6 +101,11 @@ test('an unclear file is refused with its line and the cause, and without any to
     [`${acme}namespaces:`]: /line 3: acme: namespaces: expected/,
     [`${acme}namespaces: [a/*/b]`]: /line 3: .*only at the end/,
     [`${acme}namespaces: a/*, b/*`]: /line 3: .*only at the end/,
+    [`${acme}namespaces: orders, invoices`]: /line 3: .*looks like several names/,
+    [`${acme}namespaces: orders invoices`]: /line 3: .*looks like several names/,
+    [`${acme}namespaces:\n      - orders,invoices`]: /line 4: .*looks like several names/,
+    [`${acme}bytesPerDay: 1.000`]: /line 3: .*without a thousands separator/,
+    [`${acme}bytesPerDay: 20.000 MB`]: /line 3: .*without a thousands separator/,
     [`${acme}bytesPerDay: -1`]: /line 3: .*expected a size/,
     [`${acme}bytesPerDay: 1,5GB`]: /line 3: .*expected a size/,
     [`${acme}bytesPerDay:\n    read: all`]: /line 3: .*expected a size/,
@@ -163,7 +169,7 @@ test("root gives the file to the home's owner before it waits for the node", { s
   const { home, path, run } = aHome(t)
   const { keys, processId } = homePaths(home)
   chownSync(keys, 1234, 1234)
-  writeFileSync(processId, '')
+  writeFileSync(processId, String(process.pid))
   const adding = run('add', 'acme')
   await waitFor('the file is written', () => existsSync(path))
   assert.equal(statSync(path).uid, 1234)
@@ -294,7 +300,10 @@ test('adding or removing an account changes no other', async (t) => {
 
 test('an edit keeps the escapes in namespaces', async (t) => {
   const { path, run } = aHome(t)
-  writeFileSync(path, 'accounts:\n  bolt: { namespaces: ["a\\u3000b c", "d\\u200be", "f\\U000e0001"] }\n')
+  writeFileSync(
+    path,
+    `${newAccountsText}accounts:\n  bolt: { namespaces: ["a\\u3000b c", "d\\u200be", "f\\U000e0001"] }\n`,
+  )
   for (const args of ['add acme', 'set bolt --read own', 'remove acme']) {
     assert.equal((await run(...args.split(' '))).code, 0)
     const { accounts } = readAccountsFile(readFileSync(path, 'utf8'), path)
@@ -374,8 +383,8 @@ test('diseq accounts set does not let anonymous clients read a closed node unask
   writeFileSync(homePaths(home).config, 'closed: on\n')
   const set = ['set', 'anonymousClients', '--bytes-per-day', '0']
   const apart = await diseq(['accounts', ...set, '--accounts-file', copy])
-  assert.equal(apart.code, 0)
-  assert.match(apart.err, /may read everything. For a closed node, set --read none/)
+  assert.equal(apart.code, 2)
+  assert.match(apart.err, /add --read none or --read all/)
   assert.equal((await run(...set)).code, 0)
   const { anonymousClients } = readAccountsFile(readFileSync(path, 'utf8'), path)
   assert.deepEqual(anonymousClients, { bytesPerDay: 0, read: 'none' })

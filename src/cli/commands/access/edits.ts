@@ -3,13 +3,13 @@ import { type Owner, splitEntry } from '../../../accounts/index.ts'
 import { ClientError } from '../../../client/index.ts'
 import { homePaths } from '../../../home/home-paths.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
-import { isThere } from '../../../home/text.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
 import type { CommonOptions, Context } from '../../command.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { until } from '../../file-edits.ts'
 import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
+import { isNodeRunning } from '../../node-liveness.ts'
 import { recordConfirmed, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
 import { companiesOf, coverIncomingKeys, markCovered, uncoverKeys, withAllRequests } from './incoming-keys.ts'
@@ -90,7 +90,6 @@ export async function change(
 ): Promise<void> {
   const { home, json, of } = options
   requireHome(home)
-  const { processId } = homePaths(home)
   const self = peerIdOfHome(home)
   const running = await runningView(options).catch(unlessSilent)
   // Neither a stopped node nor a damaged file may keep the operator from denying a peer id.
@@ -136,8 +135,10 @@ export async function change(
   for (const note of notesAbout(edit, peers, view, after)) terminal.note(formatText(note))
   if (applied !== undefined) return
   if (running === undefined && edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
-  if (running !== undefined || isThere(processId))
-    terminal.note('The node does not respond; check the result with "diseq access".')
+  if (running !== undefined || (await isNodeRunning(home)))
+    throw new Failure(
+      `${homePaths(home).config} is changed, but the node does not respond, and may still apply its old lists; check with "diseq access"`,
+    )
 }
 
 /** Searches the blocks that the node has not, and denies the incoming keys in them too. That can take long during a flood, so

@@ -1,6 +1,7 @@
 // The owner of an account, by the validators that a home's files name. They can be read while its node runs.
 import type { Owner } from '../../../accounts/index.ts'
-import { loadConfig } from '../../../home/config.ts'
+import { loadSettings } from '../../../home/config.ts'
+import { permissioningOf } from '../../../home/guard-rules.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { recordConfirmed, resolveOwner } from '../../owners.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -38,7 +39,7 @@ export async function confirmation(
   home: string | undefined,
   name: string,
 ): Promise<(() => void) | undefined> {
-  if (home === undefined || loadConfig({ home, env: {} }).permissioned === 'off') return undefined
+  if (home === undefined || permissioningOf(loadSettings({ home, env: {} })) === 'off') return undefined
   const sets = await setsOf(home)
   return () => {
     try {

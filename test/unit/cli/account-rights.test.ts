@@ -1,0 +1,117 @@
+// What is not granted is refused: by the accounts commands, and by the checks that precede a node's start.
+import assert from 'node:assert/strict'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { markUpgraded } from '../../../src/home/access-checks.ts'
+import { recordAccounts } from '../../../src/home/guards.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { storedAccess } from '../../../src/node/accounts/stored-access.ts'
+import { refuses, succeeds } from '../../support/backups.ts'
+import { tempDir } from '../../support/scope.ts'
+
+function aHome(t: TestContext) {
+  const options = { ...defaultTestnetOptions, validators: 1 }
+  const home = makeTestnet(join(tempDir(t), 'net'), options, Date.now()).nodes[0]?.home ?? ''
+  const argsOf = (line: string) => ['accounts', ...line.split(' '), '--home', home]
+  return {
+    home,
+    paths: homePaths(home),
+    run: (line: string) => succeeds(...argsOf(line)),
+    fails: (line: string, reason: RegExp) => refuses(reason, ...argsOf(line)),
+  }
+}
+
+test('a node is permissioned while its accounts restrict reading, unless that is turned off', async (t) => {
+  const { home, paths, run } = aHome(t)
+  const admitsAnyPeer = async () => (await storedAccess(home)).anonymousPeers.reads.length > 0
+  assert.equal(await admitsAnyPeer(), true)
+  await run('add acme')
+  assert.equal(await admitsAnyPeer(), false)
+  await run('set anonymousClients --namespace news --read own')
+  assert.equal(await admitsAnyPeer(), false)
+  await run('set anonymousClients --read all')
+  assert.equal(await admitsAnyPeer(), true)
+  await run('set anonymousClients --read none')
+  appendFileSync(paths.config, 'permissioned: off\n')
+  assert.equal(await admitsAnyPeer(), true)
+})
+
+test("an earlier release's home that restricts reading must set permissioned either way", async (t) => {
+  const { home, paths, run, fails } = aHome(t)
+  await run('add acme')
+  mkdirSync(paths.database)
+  await fails('list', /restricts reading.*"permissioned: on".*"permissioned: off"/)
+  const config = readFileSync(paths.config, 'utf8')
+  for (const line of ['permissioned: on', 'permissioned: off', 'closed: on']) {
+    writeFileSync(paths.config, `${config}${line}\n`)
+    await run('list')
+  }
+  writeFileSync(paths.config, config)
+  markUpgraded(home)
+  await run('list')
+})
+
+test('a file with accounts must state its anonymous entries, unless the node is closed', async (t) => {
+  const { paths, run, fails } = aHome(t)
+  writeFileSync(
+    paths.accounts,
+    'anonymousPeers: {}\naccounts:\n  acme: { read: all }\n  bolt: { read: all }\n',
+  )
+  for (const line of ['list', 'add cleo'])
+    await fails(
+      line,
+      /add "anonymousClients: \{ bytesPerDay: 0, read: none \}", or .* "anonymousClients: \{ read/,
+    )
+  await run('remove bolt')
+  appendFileSync(paths.config, 'closed: on\n')
+  assert.match(await run('list'), /^anonymousClients +0 +all +none/m)
+})
+
+test('an edit grants no right that it does not name, and prints the rights that result', async (t) => {
+  const { paths, run, fails } = aHome(t)
+  assert.match(await run('add acme'), /may read acme\/\*, and write 1,000,000,000 bytes\/day to acme\/\*\./)
+  await run('add auditor --read-only')
+  await run('add narrow --read-only --namespace acme/*')
+  await run('add prom --monitor')
+  const text = readFileSync(paths.accounts, 'utf8')
+  for (const name of ['auditor', 'prom', 'anonymousClients'])
+    await fails(`set ${name} --bytes-per-day 1MB`, /would let it write to every namespace/)
+  await fails('set narrow --bytes-per-day unlimited', /with --namespace 'acme\/\*'/)
+  await fails('set auditor --namespace bolt/*', /would still read every namespace/)
+  await fails('set acme --namespace a,b', /looks like several names/)
+  assert.equal(readFileSync(paths.accounts, 'utf8'), text)
+
+  assert.match(
+    await run('set auditor --namespace bolt/* --read own'),
+    /may read bolt\/\*, and write nothing\./,
+  )
+  assert.match(await run('set narrow --bytes-per-day 9 --namespace notes'), /write 9 bytes\/day to notes\./)
+  assert.match(await run('set acme --bytes-per-day 0'), /and write nothing\./)
+  assert.match(await run('set acme --bytes-per-day 5kB'), /write 5,000 bytes\/day to acme\/\*\./)
+  assert.match(await run('set anonymousPeers --bytes-per-day 1kB'), /It may write 1,000 bytes\/day/)
+})
+
+test('a node does not move to an accounts file that lacks later changes of its previous one', async (t) => {
+  const { home, paths, run, fails } = aHome(t)
+  await run('add acme')
+  recordAccounts(home, 'accounts.yaml')
+  const next = join(tempDir(t), 'next.yaml')
+  writeFileSync(next, readFileSync(paths.accounts))
+  utimesSync(next, 1, 1)
+  await run('remove acme')
+  appendFileSync(paths.config, `accountsFile: ${JSON.stringify(next)}\n`)
+  await fails('list', /previous accounts file, was changed later than .*next\.yaml/)
+  writeFileSync(next, readFileSync(paths.accounts))
+  await run('list')
+})
+
+test('the process id that a killed node has left does not make a command fail', async (t) => {
+  const { paths, run } = aHome(t)
+  // No system has a process with this id, and no server can listen on this port.
+  writeFileSync(paths.processId, `${2 ** 31 - 1}\n`)
+  writeFileSync(paths.address, 'http://127.0.0.1:0\n')
+  await run('add acme')
+  assert.ok(existsSync(paths.accounts))
+})
