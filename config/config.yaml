@@ -116,6 +116,11 @@
 # limiting; see docs/run/behind-a-proxy.md. (DISEQ_TRUSTED_PROXIES)
 #trustedProxies: []
 
+# Whether a request for a public host name is refused unless it comes from one of trustedProxies, which keeps
+# web pages out (DNS rebinding). auto: on loopback listeners. Turn it on in a container whose port is
+# published only on loopback. (DISEQ_CHECK_HOST)
+#checkHost: auto
+
 # Origins that may call the API from a browser (CORS); * for all. (DISEQ_CORS_ORIGINS)
 #corsOrigins: []
 

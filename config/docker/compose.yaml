@@ -12,6 +12,8 @@ services:
     environment:
       # A restored or added node of a closed network starts closed, or does not start (docs/run/permissioned.md).
       DISEQ_KEEP_GUARDS: "on"
+      # The API is published only on loopback, which the node cannot see (docs/run/behind-a-proxy.md).
+      DISEQ_CHECK_HOST: "on"
     # Allow time to close the database.
     stop_grace_period: 20s
     read_only: true

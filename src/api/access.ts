@@ -52,7 +52,7 @@ export function requireMessageRight({ caller }: FastifyRequest, namespace: strin
   if (!caller.allows({ namespace })) throw denied(caller, 'message')
 }
 
-/** For a route that submits no message, and so needs no right to write, but changes the node or lists its accounts.
+/** For a route that submits no message, and so needs no right to write, but changes the node.
  *  @throws ApiError if the request has the token of a read-only account. */
 export async function refuseReadOnlyToken({ caller }: FastifyRequest): Promise<void> {
   if (caller.hasHomeToken || caller.account?.isAnonymous !== false || caller.allows('write')) return

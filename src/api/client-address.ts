@@ -13,6 +13,9 @@ const proxyHeaders = [
   'via',
 ]
 
+/** Names that no outsider can register: those without a dot, such as a container's, and reserved domains. */
+const privateName = /^([\w-]+|localhost\.(localdomain)?)$|\.(localhost|internal)$/
+
 export interface RequestOrigin {
   /** The connection's remote address. */
   readonly peer: string
@@ -58,18 +61,23 @@ export class ClientAddresses {
   /** Returns a one-sentence hint for the operator if the request came through a proxy that hides its clients. */
   adviceOn(origin: RequestOrigin): string | undefined {
     const peer = plainAddress(origin.peer) ?? origin.peer
-    const isTrusted = this.#isAnyPeerTrusted || this.#isProxy(peer)
+    const isTrusted = this.isTrustedProxy(peer)
     if (isTrusted ? origin.headers['x-forwarded-for'] !== undefined : !isOfThisSite(peer)) return undefined
-    // By default, nginx uses HTTP/1.0 upstream and adds no headers.
+    // By default, neither nginx nor HAProxy adds a header. nginx uses HTTP/1.0 upstream, and HAProxy passes on the site's name.
     const isProxied =
       proxyHeaders.some((name) => origin.headers[name] !== undefined) ||
-      (origin.httpVersion === '1.0' && isLoopback(peer))
+      (origin.httpVersion === '1.0' && isLoopback(peer)) ||
+      ((isTrusted || isLoopback(peer)) && isForeignHost(origin.headers.host?.toString()))
     if (!isProxied) return undefined
     const effect = isLoopback(peer) ? 'does not apply to its clients' : 'treats all of its clients as one'
     const remedy = isTrusted
       ? 'configure the proxy to send X-Forwarded-For'
       : `set trustedProxies to [${peer}] and configure the proxy to send X-Forwarded-For`
     return `requests are arriving through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/run/behind-a-proxy.md)`
+  }
+
+  isTrustedProxy(address: string): boolean {
+    return this.#isAnyPeerTrusted || this.#isProxy(address)
   }
 
   #isProxy(address: string): boolean {
@@ -83,6 +91,12 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || /^(::ffff:)?127(\.\d+){3}$/.test(address)
 }
 
+/** Whether a Host header has a name that anybody could have pointed at this machine. */
+export function isForeignHost(host = 'localhost'): boolean {
+  const name = host.toLowerCase().replace(/:\d*$/, '')
+  return !privateName.test(name) && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0
+}
+
 /** Whether an address is loopback or private, as that of an operator's own proxy would be. A request with proxy headers
  *  from any other address could come from a client posing as a proxy. */
 function isOfThisSite(address: string): boolean {
@@ -90,7 +104,7 @@ function isOfThisSite(address: string): boolean {
 }
 
 /** Normalizes an address as written by proxies: with a port, bracketed, quoted or IPv4-mapped. */
-function plainAddress(text: string): string | undefined {
+export function plainAddress(text: string): string | undefined {
   const bare = text.trim().replaceAll('"', '')
   const inner = /^\[([^\]]*)\](?::\d+)?$/.exec(bare)?.[1] ?? /^([\d.]+):\d+$/.exec(bare)?.[1] ?? bare
   const address = inner.replace(/%.*$/, '').replace(/^::ffff:(?=[\d.]+$)/i, '')

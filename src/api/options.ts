@@ -4,6 +4,7 @@ import type { Accounts } from '../accounts/index.ts'
 import type { ReadBudget } from './budget/read-budget.ts'
 import type { WriteBudget } from './budget/write-budget.ts'
 import { keepAliveTimeoutMs } from './idle-time.ts'
+import type { HostCheck } from './page-guard.ts'
 import type { PageFile } from './page.ts'
 
 /** Which routes a server exposes. `public`: all except `/commit` and `/propose`, which are then served on an internal
@@ -64,6 +65,8 @@ export interface ApiOptions {
   readonly rateLimit: RateLimit | false
   /** Addresses and ranges of reverse proxies whose `X-Forwarded-For` is trusted; true trusts every direct peer. */
   readonly trustProxy: boolean | string | readonly string[]
+  /** Whether a request for a foreign host name is refused, unless it comes from a trusted proxy. */
+  readonly checkHost: HostCheck
   /** Called once, with a hint for the operator, on detecting a proxy that hides its clients. */
   readonly onAdvice: (sentence: string) => void
   /** Origins allowed to call the API; `*` for all. None by default, because otherwise any web page that the operator
@@ -115,6 +118,7 @@ export const defaultApiOptions: ApiOptions = {
   streamHeartbeatMs: 15_000,
   rateLimit: defaultRateLimit,
   trustProxy: false,
+  checkHost: 'auto',
   onAdvice: () => undefined,
   corsOrigins: [],
   headersTimeoutMs: 10_000,

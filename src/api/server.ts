@@ -23,6 +23,7 @@ import { describeRoutes } from './description.ts'
 import { ApiError, replyToBadConnection, replyWithError } from './errors.ts'
 import { KnownPaths, replyNotFound } from './not-found.ts'
 import { type ApiOptions, defaultApiOptions, defaultRateLimit } from './options.ts'
+import { HostGuard, isCrossOriginForm } from './page-guard.ts'
 import type { ApiPorts } from './ports.ts'
 import { RateLimiter } from './rate-limit.ts'
 import { requestTarget } from './request-target.ts'
@@ -36,7 +37,13 @@ import { registerNodeRoutes } from './routes/node.ts'
 import { registerOperatorRoutes } from './routes/operator.ts'
 import { registerOriginalRoutes } from './routes/original.ts'
 import { registerProofRoutes } from './routes/proofs.ts'
-import { registerDescription, registerMetrics, registerPage, registerProbes } from './routes/service.ts'
+import {
+  readinessProblem,
+  registerDescription,
+  registerMetrics,
+  registerPage,
+  registerProbes,
+} from './routes/service.ts'
 import { registerSignedRoutes } from './routes/signed.ts'
 import { registerStream } from './routes/stream.ts'
 import { registerUsageRoute } from './routes/usage.ts'
@@ -60,6 +67,7 @@ const connectionsCheckMs = 5_000
 const maxHeaderBytes = 16 * 1024
 /** Route label for requests that match no route. */
 const unmatched = 'unmatched'
+const monitoredPath = /^\/(health\/(live|ready)|metrics)(\?|$)/
 
 /** An HTTP server; `listen` starts it. */
 export class ApiServer {
@@ -151,15 +159,21 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   paths.watch(app)
   describeRoutes(app, options.version)
   allowOrigins(app, options.corsOrigins)
-  nameClients(app, options)
+  const addresses = new ClientAddresses(options.trustProxy)
+  nameClients(app, addresses, options)
+  refuseForeignPages(app, addresses, options)
   const { accounts = new Accounts() } = options
   nameCallers(app, accounts)
   limitRate(app, context)
   // Runs early, because fastify rejects some bodies and methods (QUERY) in its own format, whether or not a route
   // matches.
   app.addHook('onRequest', (request, reply, done) => {
-    if (request.is404 || paths.lacksMethod(request)) replyNotFound(paths, request, reply)
-    else done()
+    if (!request.is404 && !paths.lacksMethod(request)) return done()
+    // HAProxy's health check sends OPTIONS unless it is given a method, and takes any 2xx for health.
+    const isProbe = request.method === 'OPTIONS' && request.url.split('?', 1)[0] === '/health/ready'
+    const problem = isProbe ? readinessProblem(ports) : undefined
+    if (problem === undefined) replyNotFound(paths, request, reply)
+    else done(problem)
   })
   withholdChain(app, ports)
   enforceRights(app)
@@ -281,8 +295,7 @@ function fastifyOf(options: ApiOptions): FastifyInstance {
 }
 
 /** Resolves each request's client address, ahead of rate limiting. */
-function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions): void {
-  const addresses = new ClientAddresses(trustProxy)
+function nameClients(app: FastifyInstance, addresses: ClientAddresses, { onAdvice }: ApiOptions): void {
   let isAdvised = false
   app.addHook('onRequest', (request, _reply, done) => {
     const { headers, httpVersion, socket } = request.raw
@@ -295,6 +308,23 @@ function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions)
     }
     const isNamed = headers.host !== undefined || httpVersion !== '1.1'
     done(isNamed ? undefined : new ApiError('bad-request', 'The "Host" header is missing.'))
+  })
+}
+
+/** Probes and Prometheus may know the node by any name, and their routes show no message. */
+function refuseForeignPages(
+  app: FastifyInstance,
+  addresses: ClientAddresses,
+  { checkHost, corsOrigins }: ApiOptions,
+): void {
+  const guard = new HostGuard(checkHost, addresses, app.server)
+  app.addHook('onRequest', ({ raw, method, headers, url }, _reply, done) => {
+    const refusal = guard.refusalOf(raw)
+    if (refusal !== undefined && !monitoredPath.test(url)) return done(new ApiError('forbidden', refusal))
+    if (method !== 'POST' || !isCrossOriginForm(headers, corsOrigins)) return done()
+    done(
+      new ApiError('forbidden', 'A page of this origin may not call this node; see its corsOrigins option.'),
+    )
   })
 }
 

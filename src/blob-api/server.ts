@@ -7,8 +7,10 @@ import { Accounts, type Caller, tokenPrefix } from '../accounts/index.ts'
 import { clientOf } from '../api/budget/client.ts'
 import { type Connection, ReadBudget } from '../api/budget/read-budget.ts'
 import { WriteBudget } from '../api/budget/write-budget.ts'
+import { ClientAddresses } from '../api/client-address.ts'
 import { CompactRequest, takeBuffer } from '../api/compact-request.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
+import { type HostCheck, HostGuard } from '../api/page-guard.ts'
 import { closeWhenDenied } from '../api/waiting.ts'
 import { ByteCollector } from '../util/byte-collector.ts'
 import type { Reads } from './call-budget.ts'
@@ -36,6 +38,9 @@ export interface BlobServerOptions {
   /** Allowed CORS origins; `*` for all. Others are refused, since any web page could otherwise reach a node on its
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
+  /** As in the HTTP API. Defaults: `auto`, and no proxy. */
+  readonly checkHost?: HostCheck
+  readonly trustedProxies?: readonly string[]
   readonly onFailure: OnFailure
   /** A POST that names another chain in its diseq-genesis-hash header is refused (protocol CL1). */
   readonly genesisHash?: string
@@ -73,6 +78,7 @@ export class BlobServer {
   readonly #accounts: Accounts
   readonly #budget: ReadBudget
   readonly #server: Server
+  readonly #hosts: HostGuard
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
   readonly #requests: RequestBudget
@@ -95,6 +101,8 @@ export class BlobServer {
       },
       (request, response) => this.#answerInTurn(request, response),
     )
+    const { checkHost = 'auto', trustedProxies = [] } = options
+    this.#hosts = new HostGuard(checkHost, new ClientAddresses(trustedProxies), this.#server)
     this.#server.maxConnections = options.maxConnections
     // Close idle connections to make room for active clients.
     this.#server.on('drop', () => this.#server.closeIdleConnections())
@@ -107,7 +115,8 @@ export class BlobServer {
     this.#server.on('upgrade', (request, socket, head) => {
       socket.on('error', () => undefined)
       const client = this.#clientOf(request)
-      const status = this.#isAllowed(request) ? refusalOf(request, client.caller)?.status : 403
+      const status =
+        this.#pageRefusalOf(request) === undefined ? refusalOf(request, client.caller)?.status : 403
       if (status !== undefined)
         return void socket.end(
           `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`,
@@ -191,9 +200,13 @@ export class BlobServer {
     for (const client of this.#sockets.clients) client.ping()
   }
 
-  #isAllowed({ headers: { origin } }: IncomingMessage): boolean {
+  /** Undefined unless the request may come from a web page of another site. */
+  #pageRefusalOf(request: IncomingMessage): string | undefined {
     const { corsOrigins } = this.#options
-    return origin === undefined || corsOrigins.includes('*') || corsOrigins.includes(origin)
+    const { origin } = request.headers
+    if (origin === undefined || corsOrigins.includes('*') || corsOrigins.includes(origin))
+      return this.#hosts.refusalOf(request)
+    return `origin ${origin} may not call this node; see its corsOrigins option`
   }
 
   /** A pipelined response is not told that its connection has closed, so its calls start only once it is the first. */
@@ -216,10 +229,8 @@ export class BlobServer {
     const { origin } = request.headers
     const send = (status: number, text: string, type = 'application/json') =>
       response.writeHead(status, { 'content-type': type }).end(text)
-    if (!this.#isAllowed(request)) {
-      const reason = `origin ${origin} may not call this node; see its corsOrigins option`
-      return void send(403, errorText(noId, new RpcError(reason, rpcCodes.request)))
-    }
+    const reason = this.#pageRefusalOf(request)
+    if (reason !== undefined) return void send(403, errorText(noId, new RpcError(reason, rpcCodes.request)))
     if (origin !== undefined)
       response.setHeader('access-control-allow-origin', origin).setHeader('vary', 'origin')
     if (request.method === 'OPTIONS') {

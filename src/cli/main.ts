@@ -2,6 +2,9 @@
 // Entry point of the `diseq` command. It has no static imports, so that an unsupported Node version can still print
 // the version error.
 
+// Without a listener, SIGUSR1 opens Node's debugger, and with it this process's keys and tokens, to every local user.
+process.on('SIGUSR1', () => undefined)
+
 const needed = [22, 18] as const
 /** Grace period for background work to finish after the command is done. */
 const lingerMs = 1_000

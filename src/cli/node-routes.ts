@@ -13,7 +13,7 @@ export function fetchRoute(node: string, path: string, body?: object): Promise<R
 }
 
 /** Returns a route's JSON, or an empty object after any failure. Use it for details that a command can do without: the
- *  operator's routes answer only local requests. */
+ *  operator's routes need the home's token. */
 export async function optionalDetails<Reply>(node: string, path: string): Promise<Partial<Reply>> {
   try {
     return (await (await fetchRoute(node, path)).json()) as Reply

@@ -130,8 +130,6 @@ export function processTerminal(): Terminal {
         if (performance.now() - firstAt > echoMs) forced.resolve()
       }
       for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, onSignal)
-      // Without a listener, SIGUSR1 opens Node's debugger to every local user. Other daemons reopen their logs on it.
-      if (isService) process.on('SIGUSR1', () => undefined)
       if (isService && !hasTerminal()) {
         // Log rotation tools send SIGHUP, which would otherwise stop the node every night.
         process.on('SIGHUP', () => undefined)

@@ -1,4 +1,4 @@
-// Refuses access settings whose meaning is unclear. A node makes these checks before it opens its database, so the previous
+// Refuses access settings that are unsafe or unclear. A node makes these checks before it opens its database, so the previous
 // release can still run the home. They only read files, so a command can make them while that release is running.
 import { statSync } from 'node:fs'
 import { type AccountsFile, restrictsReading } from '../accounts/index.ts'
@@ -9,6 +9,7 @@ import { accountsPathOf, type NodeConfig, type Settings } from './config.ts'
 import { permissioningOf } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
+import { requirePrivateKeys } from './privacy.ts'
 import { quietly } from './root-access.ts'
 import { isThere, readTextFile } from './text.ts'
 
@@ -17,9 +18,10 @@ const anonymousLines = {
   anonymousPeers: { refusing: '{ bytesPerDay: 0 }', admitting: '{}' },
 }
 
-/** @throws HomeError if the home's node must not start with its accounts. */
+/** @throws HomeError if the home's node must not start with its keys or its accounts. */
 export function checkAccessSettings(home: string, settings: Settings): void {
   const { config } = settings
+  requirePrivateKeys(home)
   const file = accountsOfHome(home, settings)
   if (file === undefined) return
   const [path, paths] = [accountsPathOf(home, config), homePaths(home)]

@@ -10,6 +10,7 @@ import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { hasKeys, type NodeKeys, randomKeys, readKeys, writeKeys } from './keys.ts'
 import type { NodeConfig } from './options.ts'
+import { closeHome } from './privacy.ts'
 import { readFile, readTextFile } from './text.ts'
 
 export { HomeError, type HomeErrorCode } from './home-error.ts'
@@ -62,6 +63,7 @@ export function makeHome({
   const isConfigDue = isCutOff(paths.config, configText)
   if (!isConfigDue) checkConfig(paths.config, config)
   makeFolderSync(home)
+  closeHome(home)
   if (!hasKeys(home)) writeKeys(home, randomKeys())
   const keys = readKeys(home)
   const identity = { genesis, keys, validatorIndex: validatorIndexOf(genesis, keys) }

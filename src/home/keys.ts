@@ -152,14 +152,6 @@ export function publicNodeKeyOf(home: string): Pick<PublicKeys, 'peerId' | 'node
   return { peerId: peerIdOf(nodeKey), nodeKey }
 }
 
-/** Key files that other local users can read. The node only warns about them, because containers often mount secrets
- *  that way. */
-export function exposedKeyFiles(home: string): string[] {
-  if (process.platform === 'win32') return []
-  const { votingSeed, vrfSeed, nodeSeed } = homePaths(home)
-  return [votingSeed, vrfSeed, nodeSeed].filter((path) => exists(path) && (statSync(path).mode & 0o077) !== 0)
-}
-
 /** The second remedy is for files truncated by a full disk when they were created. */
 const restore =
   'restore it from your backup, or, if these keys were never used, delete the "keys" directory and generate new ones'

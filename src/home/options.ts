@@ -152,6 +152,10 @@ const options = {
     description:
       'Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate limiting; see docs/run/behind-a-proxy.md.',
   }),
+  checkHost: option(oneOf(['auto', 'on', 'off']), 'auto', limits, {
+    description:
+      'Whether a request for a public host name is refused unless it comes from one of trustedProxies, which keeps web pages out (DNS rebinding). auto: on loopback listeners. Turn it on in a container whose port is published only on loopback.',
+  }),
   corsOrigins: option(origins, [], limits, {
     description: 'Origins that may call the API from a browser (CORS); * for all.',
   }),

@@ -6,6 +6,7 @@ import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
 import type { NodeConfig } from '../home/options.ts'
+import { closeHome } from '../home/privacy.ts'
 import { readSentFile } from '../home/sent-json.ts'
 import { ValidatorSets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
@@ -94,6 +95,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     onWriteStart: node.stall.tracker('the database'),
     onOpen: (close) => parts.add(close),
   })
+  closeHome(home)
   const genesisText = readSentFile(paths.genesis, 'genesis')
   const checkpoint = checkpointIn(paths)
   const sets = await ValidatorSets.of(genesis, store, checkpoint)

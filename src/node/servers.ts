@@ -92,6 +92,8 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     budgetShare: budgetShare(),
     corsOrigins,
+    checkHost: config.checkHost,
+    trustedProxies: config.trustedProxies,
     accounts: options.accounts,
     genesisHash: ports.status().genesisHash,
     ...options.budgets,
@@ -125,6 +127,7 @@ function apiOptionsOf({ config, accounts, budgets, log, onReply }: ServerOptions
     ),
     corsOrigins: config.corsOrigins,
     trustProxy: config.trustedProxies,
+    checkHost: config.checkHost,
     onAdvice: (sentence) => log.warn({}, sentence),
     rateLimit:
       rateLimitPerSecond === 0 ? false : { requestsPerSecond: rateLimitPerSecond, burst: rateLimitBurst },

@@ -72,8 +72,8 @@ include-path = "/v1/messages"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "409", "422"]
 
 [[operations]]
-include-path = "/v1/operator/incoming"
-checks.positive_data_acceptance.expected-statuses = ["400"]
+include-path-regex = "^/v1/operator/"
+checks.positive_data_acceptance.expected-statuses = ["403"]
 
 # Longer waits for unknown messages and future blocks outlast the program's patience.
 [[operations]]

@@ -49,9 +49,8 @@ test('an operator sees who has access, and ends it', async (t) => {
     await shows(/^prometheus +metrics +none +1 token +\d.* 127\.0\.0\.1$/m)
   })
 
-  await t.test("only the home's token opens the operator's routes from elsewhere", async () => {
-    const statusWith = async (token: string) =>
-      (await anna.get('/v1/operator', { ...bearer(token), 'x-forwarded-for': '192.0.2.1' })).status
+  await t.test("only the home's token lists the node's access", async () => {
+    const statusWith = async (token: string) => (await anna.get('/v1/operator/access', bearer(token))).status
     assert.equal(await statusWith(readFileSync(homePaths(anna.home).token, 'utf8')), 200)
     assert.equal(await statusWith(app), 403)
   })

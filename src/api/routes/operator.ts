@@ -1,9 +1,6 @@
-// Operator routes: alarms with their remedies, unreachable peers, disk usage, access and the log level. Restricted to
-// clients on the node's machine, or with the token in its home. An SSH tunnel also ends on loopback, so a read-only
-// account may get here; it may only read the operator view.
+// Operator routes. Whoever may read the metrics may read the alarms, unreachable peers and disk usage. The other routes change
+// the node or list its access, and need the token in its home: a proxy or a tunnel makes any client look local.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { refuseReadOnlyToken } from '../access.ts'
-import { isLoopback } from '../client-address.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { logLevels, type OperatorView } from '../ports.ts'
@@ -14,16 +11,14 @@ import { sendJson } from './replies.ts'
 
 const tags = ['node']
 const text = { type: 'string' } as const
-const proxyHeader = /^(forwarded|via|x-real-ip|x-forwarded-.+)$/
 const logLevel = { type: 'string', enum: logLevels } as const
 
 export function registerOperatorRoutes(scope: FastifyInstance, context: ApiContext): void {
   const { ports } = context
   readJsonBodies(scope, context)
-  scope.addHook('onRequest', async (request) => requireOperator(request))
   const view = {
     operationId: 'getOperatorView',
-    summary: 'Get alarms with their remedies, unreachable peers and disk usage (local clients only)',
+    summary: 'Get alarms with their remedies, unreachable peers and disk usage',
     tags,
     response: {
       ...problems(['forbidden']),
@@ -52,27 +47,27 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
       ),
     },
   }
-  scope.get('/v1/operator', { schema: view }, (_request, reply) =>
+  scope.get('/v1/operator', { schema: view, config: { shows: 'monitoring' } }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.operator())),
   )
 
   const access = {
     operationId: 'getAccess',
-    summary: 'List who can read or write through this node, and why (local clients only)',
+    summary: 'List who can read or write through this node, and why (needs node.token)',
     tags,
     response: {
       ...problems(['forbidden']),
       200: json('`reads` and `writes` list namespaces, in which a final `*` matches any rest.', accessSchema),
     },
   }
-  scope.get('/v1/operator/access', { schema: access, onRequest: refuseReadOnlyToken }, (_request, reply) =>
+  scope.get('/v1/operator/access', { schema: access, onRequest: requireHomeToken }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.access())),
   )
 
   const incoming = {
     operationId: 'admitIncoming',
     summary:
-      "Admit the incoming validators of a change request that this node's validator has signed (local clients only)",
+      "Admit the incoming validators of a change request that this node's validator has signed (needs node.token)",
     description:
       '`diseq validators sign` calls it. They are admitted until the next change of validators, or until the request expires.',
     tags,
@@ -89,7 +84,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.post<{ Body: { request: string; signature: string } }>(
     '/v1/operator/incoming',
-    { schema: incoming, onRequest: refuseReadOnlyToken },
+    { schema: incoming, onRequest: requireHomeToken },
     async ({ body }, reply) => {
       const result = await ports.admitIncoming(
         Buffer.from(body.request, 'base64'),
@@ -102,14 +97,14 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
 
   const level = {
     operationId: 'setLogLevel',
-    summary: 'Set the log level until the node stops (local clients only)',
+    summary: 'Set the log level until the node stops (needs node.token)',
     tags,
     body: { content: { 'application/json': { schema: objectOf({ logLevel }) } } },
     response: { ...problems([...bodyProblems, 'forbidden']), 200: json('Done.', objectOf({ logLevel })) },
   }
   scope.post<{ Body: { logLevel: (typeof logLevels)[number] } }>(
     '/v1/operator/log-level',
-    { schema: level, onRequest: refuseReadOnlyToken },
+    { schema: level, onRequest: requireHomeToken },
     (request, reply) => {
       ports.setLogLevel(request.body.logLevel)
       return sendJson(reply, JSON.stringify({ logLevel: request.body.logLevel }))
@@ -117,23 +112,10 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   )
 }
 
-/** Loopback alone is not enough: a local proxy forwards outsiders' requests, a cross-origin page acts for its author,
- *  and anyone can point a DNS name at this machine (DNS rebinding). */
-function requireOperator({ raw, headers, caller }: FastifyRequest): void {
-  // A container sees its host's requests come from a gateway.
+async function requireHomeToken({ caller }: FastifyRequest): Promise<void> {
   if (caller.hasHomeToken) return
-  const host = hostOf(`http://${headers.host ?? ''}`)
-  const isLocal = isLoopback(raw.socket.remoteAddress ?? '') && (host === 'localhost' || isLoopback(host))
-  const isForwarded = Object.keys(headers).some((name) => proxyHeader.test(name))
-  const { origin } = headers
-  const isOwnPage = origin === undefined || origin === `http://${headers.host}`
-  if (isLocal && !isForwarded && isOwnPage) return
   throw new ApiError(
     'forbidden',
-    "This route is restricted to the operator; call it from the node's machine, on the loopback address, or with the node.token of its home.",
+    "This route is restricted to the operator; send the node.token of the node's home as a bearer token, or pass --home to the command.",
   )
-}
-
-function hostOf(url: string): string {
-  return URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$/g, '') : ''
 }

@@ -32,12 +32,17 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
     response: { ...problems(['not-ready']), 200: json('The node is ready.', { ...probe('ready') }) },
   }
   scope.get('/health/ready', { schema: ready, config }, (_request, reply) => {
-    const readiness = ports.readiness()
-    if (!readiness.isReady) throw new ApiError('not-ready', readiness.reason)
-    const missed = ports.validatorNameProblem?.()
-    if (missed !== undefined) throw new ApiError('not-ready', missed)
+    const problem = readinessProblem(ports)
+    if (problem !== undefined) throw problem
     return sendJson(reply, '{"status":"ready"}')
   })
+}
+
+/** Undefined if the node is ready. */
+export function readinessProblem(ports: ApiContext['ports']): ApiError | undefined {
+  const readiness = ports.readiness()
+  const reason = readiness.isReady ? ports.validatorNameProblem?.() : readiness.reason
+  return reason === undefined ? undefined : new ApiError('not-ready', reason)
 }
 
 /** Registers `/metrics` only if the node provides metrics. */

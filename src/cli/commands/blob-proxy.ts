@@ -43,6 +43,8 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
     maxBodyBytes: blobRequestBytes,
     maxConnections,
     corsOrigins: [],
+    // It has no option for a reverse proxy. A web page's POST or WebSocket names its origin, and is refused for that.
+    checkHost: 'off',
     onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
   })
   try {

@@ -22,6 +22,7 @@ import { type CommonOptions, type Context, homeOption, integerOption, newCommand
 import { UsageError } from '../errors.ts'
 import { formatTime } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
+import { closeHome, requirePrivateKeys } from '../../home/privacy.ts'
 import { editLists } from '../peer-lists.ts'
 
 interface Options extends CommonOptions {
@@ -117,6 +118,8 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
     const command = options.rotate ? 'validators propose' : 'genesis'
     terminal.note(`The validator record below is public; it is the input to "diseq ${command}".`)
   }
+  closeHome(home)
+  requirePrivateKeys(home)
   if (hasNodeKeyAlone(home)) {
     printNodeKey(home, terminal)
     return

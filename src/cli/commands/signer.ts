@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
-import { exposedKeyFiles } from '../../home/keys.ts'
+import { requirePrivateKeys } from '../../home/privacy.ts'
 import type { HostPort } from '../../home/option-types.ts'
 import { plainHex } from '../../home/text.ts'
 import { createLogger } from '../../node/log.ts'
@@ -50,8 +50,7 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   if (listen !== undefined && nodes.length === 0)
     throw new UsageError('--listen requires --node, to list the nodes that may connect')
   const log = createLogger(loadConfig({ home, flags: {}, env: terminal.env }))
-  for (const path of exposedKeyFiles(home))
-    log.warn({ path }, 'this key file is readable by other users: chmod 600')
+  requirePrivateKeys(home)
   // Only a warning, because existing deployments may start the signer this way.
   if (listen === undefined && nodes.length > 0)
     log.warn('--node has no effect without --listen: nodes on other machines cannot connect')

@@ -5,7 +5,6 @@ import type { Logger } from 'pino'
 import { endRestore, isHalfRestored } from '../../home/backup/unfinished-restore.ts'
 import { loadSettings, reloadSettings, type Settings } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
-import { exposedKeyFiles } from '../../home/keys.ts'
 import { createLogger } from '../../node/log.ts'
 import type { RunningNode } from '../../node/node.ts'
 import { writeRunningSettings } from '../../home/running-settings.ts'
@@ -44,8 +43,6 @@ async function runNode(options: Options, context: Context): Promise<void> {
   const flags = { ...flagsGiven(options), ...(!canReadProgram() && { trieThread: 'never' }) }
   let settings = loadSettings({ home, flags, env: terminal.env })
   const log = createLogger(settings.config)
-  for (const path of exposedKeyFiles(home))
-    log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
   // Install the handlers first: startup may take minutes, and a signal during it must also stop the node.
   const { signal, forced } = terminal.untilStopped({ isService: true })

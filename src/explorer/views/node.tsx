@@ -1,5 +1,4 @@
 // The node that serves the explorer: alarms, identity, storage and peers for everyone; the log level for local users.
-import { useState } from 'preact/hooks'
 import type { NodeStatus } from '../../client/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
@@ -19,12 +18,11 @@ import {
   Verdict,
 } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
-import { getReport, ownNode } from '../data/api.ts'
+import { getReport } from '../data/api.ts'
 import { status } from '../data/feed.ts'
 import type { OperatorView, PeerView } from '../data/replies.ts'
 
-const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
-/** The node serves `/v1/operator` only to its own machine. */
+/** Elsewhere a proxy may refuse `/v1/operator`, as it does `/metrics`. */
 const isLocal = /^(localhost|127\.|\[::1\])/.test(location.hostname)
 
 export function NodeView() {
@@ -122,29 +120,9 @@ function Peers() {
 }
 
 function Operations() {
-  const [changes, setChanges] = useState(0)
-  const loaded = useAsync(() => getReport<OperatorView>('/v1/operator'), [changes], { keepsPrevious: true })
-  const setLevel = async (logLevel: string): Promise<void> => {
-    await fetch(`${ownNode}/v1/operator/log-level`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ logLevel }),
-    })
-    setChanges(changes + 1)
-  }
+  const loaded = useAsync(() => getReport<OperatorView>('/v1/operator'), [])
   if (loaded.value === undefined) return <Placeholder loaded={loaded} />
   const { alarms, unreachable, logLevel } = loaded.value
-  const select = (
-    <select
-      aria-label="Log level"
-      value={logLevel}
-      onChange={(event) => void setLevel(event.currentTarget.value)}
-    >
-      {levels.map((level) => (
-        <option key={level}>{level}</option>
-      ))}
-    </select>
-  )
   return (
     <>
       {unreachable.length > 0 && (
@@ -164,7 +142,7 @@ function Operations() {
           </Table>
         </Card>
       )}
-      <Card title="Operations" aside="visible on this machine only">
+      <Card title="Operations">
         <Facts
           rows={[
             ['Alarms', alarms.length === 0 ? 'none' : alarms.map(({ name }) => name).join(', ')],
@@ -172,12 +150,7 @@ function Operations() {
               'Connectivity',
               unreachable.length === 0 ? 'All validators and bootstrap peers are reachable.' : undefined,
             ],
-            [
-              'Log level',
-              <>
-                {select} <span class="quiet">until the node restarts</span>
-              </>,
-            ],
+            ['Log level', logLevel],
           ]}
         />
       </Card>

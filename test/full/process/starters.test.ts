@@ -1,7 +1,10 @@
 // Tests when a network ends with the program that started it.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -90,4 +93,23 @@ test('SIGUSR1 does not open the debugger of a node', async (context) => {
   const response = await fetch(`${address}/v1/messages?wait=final`, { method: 'POST', headers, body })
   assert.equal(response.status, 200)
   await assert.rejects(fetch(`http://127.0.0.1:${inspectorPort}/json/version`))
+})
+
+test('SIGUSR1 does not open the debugger of a command that holds a token', async (context) => {
+  const server = createServer().listen(0, '127.0.0.1')
+  context.after(() => server.close())
+  await once(server, 'listening')
+  const node = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const command = spawn(context, process.execPath, [
+    '--inspect-port=0',
+    commandFile,
+    'status',
+    '--node',
+    node,
+  ])
+  const [, response] = await once(server, 'request')
+  command.process.kill('SIGUSR1')
+  response.writeHead(400).end()
+  await command.ended
+  assert.doesNotMatch(command.output, /Debugger listening/)
 })

@@ -212,6 +212,15 @@ export default [
     killedBy: 'an edit grants no right that it does not name',
   },
   {
+    name: 'any-client-is-operator',
+    patch: {
+      file: 'api/routes/operator.ts',
+      from: 'if (caller.hasHomeToken) return',
+      to: 'if (caller) return',
+    },
+    killedBy: "only the home's token changes the node",
+  },
+  {
     name: 'debt-unbounded',
     patch: { file: 'accounts/account.ts', from: 'return burstBytes + bytesPerDay', to: 'return Infinity' },
     killedBy: 'a write leaves a debt of at most',

@@ -19,7 +19,7 @@ node.status = () => ({ ...status(), finalHeight: node.tipHeight() })
 const address = await serverOf(node).app.listen({ host: '127.0.0.1', port: 0 })
 
 function fileOf(name: string, content: string | Uint8Array): string {
-  writeFileSync(join(scratch, name), content)
+  writeFileSync(join(scratch, name), content, { mode: 0o600 })
   return join(scratch, name)
 }
 

@@ -8,16 +8,9 @@ import { isClosedChain } from '../../../home/closed.ts'
 import { loadConfig } from '../../../home/config.ts'
 import { readGenesisFile } from '../../../home/genesis.ts'
 import { keepGuards } from '../../../home/guards.ts'
+import { exposedKeyFiles } from '../../../home/privacy.ts'
 import { HomeError, homePaths, makeHome } from '../../../home/home.ts'
-import {
-  exposedKeyFiles,
-  hasKeys,
-  peerIdOfHome,
-  publicKeysOf,
-  randomKeys,
-  readKeys,
-  writeKeys,
-} from '../../../home/keys.ts'
+import { hasKeys, peerIdOfHome, publicKeysOf, randomKeys, readKeys, writeKeys } from '../../../home/keys.ts'
 import { quietly } from '../../../home/root-access.ts'
 import { readSentFile } from '../../../home/sent-json.ts'
 import { startRecovery, withSigningRecord } from '../../../home/signing-file.ts'
@@ -38,6 +31,8 @@ export async function initPod(pod: Pod, terminal: Terminal): Promise<void> {
   if (!isThere(homePaths(home).genesis) || isThere(markerOf(pod)) || isHalfRestored(home))
     await new PodSetUp(pod, terminal).run()
   await requireOwnVolume(pod, terminal.env)
+  // "kubectl cp", "tar" or the pod's fsGroup may have loosened them.
+  for (const path of exposedKeyFiles(home)) chmodSync(path, 0o600)
   requireClosedAsMounted(pod)
   keepGuards(home, accountsFile !== undefined && isThere(accountsFile) ? resolve(accountsFile) : undefined)
 }
@@ -112,8 +107,6 @@ class PodSetUp {
     const isRestored = this.#isLost && hasKeys(home)
     // Even if the operator has deleted it: after a crash, these keys must not pass for new ones.
     if (isRestored) replaceFileSync(markerOf(this.#pod), '')
-    // "kubectl cp" and "tar" may have loosened them.
-    for (const path of exposedKeyFiles(home)) chmodSync(path, 0o600)
     if (!isThere(homePaths(home).genesis)) this.#makeHome(genesis)
     if (isRestored) {
       await this.#waitFor(() => this.#restoreObstacle() ?? this.#startRecovery())

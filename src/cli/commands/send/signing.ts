@@ -8,6 +8,7 @@ import {
   signMessage,
   VerifiedClient,
 } from '../../../client/index.ts'
+import { requirePrivateKey } from '../../../home/privacy.ts'
 import { readSenderKey, senderTrustOf } from '../../../home/senders.ts'
 import { atCurrentRate } from '../../../util/rate-text.ts'
 import { UsageError } from '../../errors.ts'
@@ -51,6 +52,7 @@ export function signingOf({ nodes, sign, genesis, timestamp, expiresAt: chosen }
       '--timestamp: with --sign, add --expires-at, or repeating the command sends a second message',
     )
   const sender = readSenderKey(sign)
+  requirePrivateKey(sign)
   const client = new VerifiedClient({ nodes, trust: readTrust(genesis) })
   const expiry = async () => {
     const usual = await client.expiry()

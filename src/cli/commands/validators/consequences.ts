@@ -48,11 +48,17 @@ export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<s
 /** A signature cannot be taken back, so an operator must know that it would undo a denial. */
 async function deniedKeyWarnings(
   { request, hash }: RequestFile,
-  { set, address }: OwnNode,
+  { set, address, status }: OwnNode,
 ): Promise<string[]> {
   const { beneficiaries } = powerChangeOf(set, request)
   if (beneficiaries.length === 0) return []
-  const { peers = [], requests = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const { peers, requests = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  if (peers === undefined)
+    return status.permissioned === true
+      ? [
+          `Note: cannot check whether ${address} denies the incoming keys; pass its node.token with --token-file.`,
+        ]
+      : []
   const covered = requests.find(({ id }) => id === hash)?.deniedKeys ?? []
   const denied = request.validators.filter(
     ({ peerId }) =>
