@@ -1,6 +1,14 @@
 // What is not granted is refused: by the accounts commands, and by the checks that precede a node's start.
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { markUpgraded } from '../../../src/home/access-checks.ts'
@@ -42,6 +50,8 @@ test("an earlier release's home that restricts reading must set permissioned eit
   const { home, paths, run, fails } = aHome(t)
   await run('add acme')
   mkdirSync(paths.database)
+  await run('list')
+  rmSync(paths.upgraded)
   await fails('list', /restricts reading.*"permissioned: on".*"permissioned: off"/)
   const config = readFileSync(paths.config, 'utf8')
   for (const line of ['permissioned: on', 'permissioned: off', 'closed: on']) {

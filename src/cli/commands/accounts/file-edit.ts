@@ -87,7 +87,10 @@ export async function edit(
   const { loadedAt, before, after } = await whileLocked(path, write, wording)
   if (home === undefined) return
   if (await isReloadedOrStopped(home, loadedAt)) {
-    if (target.kind === 'of-home') await whileLocked(path, () => requireAccounts(target, terminal), wording)
+    if (target.kind !== 'of-home') return
+    await whileLocked(path, () => requireAccounts(target, terminal), wording)
+    // This restriction does not come from an earlier release, so it needs no upgrade step.
+    if (before === undefined) rewrite(homePaths(home).upgraded, '')
     return
   }
   const isUndone = isGrant === true && (await whileLocked(path, () => undo(path, before, after), wording))
