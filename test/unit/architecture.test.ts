@@ -27,7 +27,7 @@ const layers = { replica: levelsOf('files'), client: levelsOf("the client's file
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
+  api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
   client:
     /^(core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|consumer\/(cursor|delivery|heights|options|pages|typos))\.ts$/,
   sealed: /^(bidding|scheme|tally)\.ts$/,
