@@ -13,6 +13,9 @@ export interface Reads {
   readonly reader: Reader
 }
 
+/** The call of each request or batch that has a large read. */
+const largeCalls = new WeakMap<Reader, CallBudget>()
+
 export class CallBudget implements Reading {
   readonly #reads: Reads
   #turn: Turn | undefined
@@ -22,6 +25,12 @@ export class CallBudget implements Reading {
   }
 
   async begin(lane: Lane): Promise<Pace> {
+    this.end()
+    if (lane === 'large') {
+      // A batch is sent as a whole, so its second large read would wait for the first one's reply for ever.
+      if ((largeCalls.get(this.#reads.reader) ?? this) !== this) throw new RpcError(tooManyRequests)
+      largeCalls.set(this.#reads.reader, this)
+    }
     this.#turn = await this.#reads.reader.begin(lane, 'stream')
     // A batch is sent as a whole, so it would otherwise wait for memory that only it can release.
     if (this.#reads.reader.isFull()) throw new RpcError(tooManyRequests)

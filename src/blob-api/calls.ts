@@ -18,8 +18,8 @@ export interface Call extends Submitter {
 
 /** A call's access to the node's read budget. */
 export interface Reading {
-  /** Waits until the call may read. The turn lasts until its result, or its subscription's next value, is serialized.
-   *  @throws ReadRefused */
+  /** Waits until the call may read. The turn lasts until its result, or its subscription's next value, is serialized,
+   *  or until it begins another. @throws ReadRefused */
   begin(lane: Lane): Promise<Pace>
   laneFrom(from: Height, tipHeight: Height): Lane
 }

@@ -34,6 +34,14 @@ const cheapBlobBytes = 16 * 1024
 /** More than the larger blobs of one call, which have at most 320 MiB. */
 const keptCommitmentsMax = 32_768
 
+/** The pace of a read, and the most that its blobs may take together. */
+export interface BlobPace extends Pace {
+  readonly maxBytes?: number
+}
+
+/** The blobs exceed the `maxBytes` of their read. */
+export class LargeRead extends Error {}
+
 export class BlobChain {
   readonly #ports: BlobPorts
   readonly #kept = new BoundedMap<number, BlockView>(keptBlocksMax)
@@ -59,8 +67,8 @@ export class BlobChain {
     return view
   }
 
-  /** Blobs of the namespaces in a block, in the block's order. @throws RpcError */
-  async blobs(height: number, namespaces: readonly Uint8Array[], pace: Pace): Promise<Blob[]> {
+  /** Blobs of the namespaces in a block, in the block's order. @throws RpcError, LargeRead */
+  async blobs(height: number, namespaces: readonly Uint8Array[], pace: BlobPace): Promise<Blob[]> {
     const view = await this.block(height, pace)
     if (view.kind === 'genesis') return []
     const wanted = new Map<string | undefined, Wanted>()
@@ -86,13 +94,17 @@ export class BlobChain {
       })
     }
     const joined: (Omit<Blob, 'commitment'> & { readonly message: Message })[] = []
+    let leftBytes = pace.maxBytes ?? Number.POSITIVE_INFINITY
     for (const [index, { id, message }] of view.messages.entries()) {
       const found = wanted.get(message.namespace)
       if (found === undefined) continue
       if (pace.isDue()) await pace.pause()
       const { namespace, dataOf } = found
       const data = await dataOf(message)
-      if (data !== undefined && data.length > 0) joined.push({ namespace, data, index, id, message })
+      if (data === undefined || data.length === 0) continue
+      leftBytes -= data.length
+      if (leftBytes < 0) throw new LargeRead()
+      joined.push({ namespace, data, index, id, message })
     }
     // Hashing costs the most, so it starts only once the call cannot be refused.
     const blobs: Blob[] = []
@@ -102,7 +114,7 @@ export class BlobChain {
   }
 
   /** @throws RpcError if the block has no such blob. */
-  async blob(height: number, namespace: Uint8Array, commitment: Uint8Array, pace: Pace): Promise<Blob> {
+  async blob(height: number, namespace: Uint8Array, commitment: Uint8Array, pace: BlobPace): Promise<Blob> {
     const blobs = await this.blobs(height, [namespace], pace)
     const found = blobs.find((blob) => Buffer.compare(blob.commitment, commitment) === 0)
     if (found === undefined) throw new RpcError(blobNotFound)

@@ -7,7 +7,7 @@ import { stalenessOf } from '../api/staleness.ts'
 import { mapInSteps, type Pace, paced, unpaced } from '../util/steps.ts'
 import { maxNamespaces, requireRights, whileAllowed } from './access.ts'
 import type { Call, CallHandler } from './calls.ts'
-import { type Blob, BlobChain } from './chain.ts'
+import { type Blob, BlobChain, type BlobPace, LargeRead } from './chain.ts'
 import { belowTail, headerNotFound, noSampling, RpcError, rpcCodes, syncing, wrongParams } from './errors.ts'
 import { headerJson, idOf, timeOf } from './headers.ts'
 import { namespaceOf } from './namespace.ts'
@@ -17,9 +17,13 @@ import { BlobSubmissions } from './submitting.ts'
 import { isSubscription, Subscriptions } from './subscriptions.ts'
 
 type Method = (call: Call) => unknown
-type ReadMethod = (params: readonly unknown[], pace: Pace) => unknown
+type ReadMethod = (params: readonly unknown[], pace: BlobPace) => unknown
 
 const maxHeaders = 500
+/** In base64 this is 32 MiB, the largest reply that the read budget counts in full. */
+const ordinaryBlobBytes = 24 * 1024 * 1024
+/** A longer list of blobs is encoded while it is serialized, so that its data is not in memory a third time. */
+const eagerBlobBytes = 1024 * 1024
 const readinessPollMs = 100
 /** How long `header.NetworkHead` waits for blocks that are known to be final. */
 const catchUpMs = 2_000
@@ -41,14 +45,12 @@ export class Methods implements CallHandler {
       firstHeight: () => ports.firstHeight(),
       onFinalBlock: (listener) => ports.onFinalBlock(listener),
       header: async (height, call) => this.#header(height, await this.#turnFrom(height, call)),
-      blobs: async (height, namespace, call) => {
-        const pace = await this.#turnFrom(height, call)
-        return {
+      blobs: async (height, namespace, call) =>
+        bySize(call, await this.#turnFrom(height, call), async (pace) => ({
           chainId: ports.status().chainId,
           time: timeOf(await this.#chain.block(height, pace)),
           blobs: await blobsJson(await this.#chain.blobs(height, [namespace], pace), pace),
-        }
-      },
+        })),
     })
   }
 
@@ -86,7 +88,10 @@ export class Methods implements CallHandler {
   #table(): Record<string, Method> {
     const reads = Object.entries(this.#singleReads()).map(([name, read]): [string, Method] => [
       name,
-      async (call) => read(call.params, await turnOf(call, name.startsWith('blob.') ? 'blob' : 'single')),
+      async (call) =>
+        bySize(call, await turnOf(call, name.startsWith('blob.') ? 'blob' : 'single'), async (pace) =>
+          read(call.params, pace),
+        ),
     ])
     return {
       ...Object.fromEntries(reads),
@@ -108,7 +113,7 @@ export class Methods implements CallHandler {
   /** The methods that read about one block. */
   #singleReads(): Record<string, ReadMethod> {
     const chain = this.#chain
-    const find = ([height, namespace, commitment]: readonly unknown[], pace: Pace) =>
+    const find = ([height, namespace, commitment]: readonly unknown[], pace: BlobPace) =>
       chain.blob(
         heightOf(height),
         namespaceOf(namespace, 'namespace'),
@@ -233,18 +238,33 @@ async function turnOf({ reading }: Call, lane: Lane): Promise<Pace> {
   return (await reading?.begin(lane)) ?? unpaced
 }
 
-async function blobsJson(blobs: readonly Blob[], pace: Pace): Promise<unknown> {
-  return blobs.length === 0
-    ? null
-    : paced(
-        mapInSteps(blobs, blobJson, ({ data }) => data.length),
-        pace,
-      )
+/** A writer can make a block's blobs 64 times as large as the block, which shows only while they are being read. Such a read
+ *  drops what it has, and starts again in the lane that runs one at a time. */
+async function bySize<T>({ reading }: Call, turn: Pace, read: (pace: BlobPace) => Promise<T>): Promise<T> {
+  if (reading === undefined) return read(turn)
+  try {
+    return await read({ ...turn, maxBytes: ordinaryBlobBytes })
+  } catch (error) {
+    if (!(error instanceof LargeRead)) throw error
+    return read(await reading.begin('large'))
+  }
 }
 
-function blobJson({ namespace, data, commitment, index }: Blob): unknown {
-  const base64 = (bytes: Uint8Array) =>
-    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+async function blobsJson(blobs: readonly Blob[], pace: Pace): Promise<unknown> {
+  if (blobs.length === 0) return null
+  const isLong = blobs.reduce((sum, { data }) => sum + data.length, 0) > eagerBlobBytes
+  return paced(
+    mapInSteps(blobs, isLong ? lazyBlobJson : blobJson, ({ data }) => data.length),
+    pace,
+  )
+}
+
+function lazyBlobJson(blob: Blob): object {
+  const json = blobJson({ ...blob, data: new Uint8Array() })
+  return Object.defineProperty(json, 'data', { get: () => base64(blob.data) })
+}
+
+function blobJson({ namespace, data, commitment, index }: Blob): object {
   return {
     namespace: base64(namespace),
     data: base64(data),
@@ -252,4 +272,8 @@ function blobJson({ namespace, data, commitment, index }: Blob): unknown {
     commitment: base64(commitment),
     index,
   }
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
 }

@@ -9,10 +9,12 @@ import { type Hold, type Payload, Unsent } from './unsent.ts'
 /** Reads queue only behind others of their kind.
  *  - `single`: one block, message or key, or a short list.
  *  - `blob`: the blobs of one block, which a writer can make far larger than the block.
+ *  - `large`: the same, once they have turned out to be large. One runs at a time, and none starts while a reply that is too
+ *    large to be counted in full is unsent.
  *  - `live`: a range that starts at a recent block.
  *  - `backlog`: any other range. */
 export type Lane = (typeof lanes)[number]
-const lanes = ['single', 'blob', 'live', 'backlog'] as const
+const lanes = ['single', 'blob', 'large', 'live', 'backlog'] as const
 
 export interface ReadLimits {
   /** No read starts while unsent replies take this much. Backlog reads stop at three quarters. */
@@ -46,6 +48,8 @@ const recentMs = 2_000
 /** Pages are this much of their size while others wait, so that a round of 200 readers takes seconds. */
 const contendedPageShare = 1 / 8
 const sweepMs = 250
+/** While `large` reads wait, a reply that holds them up has this long to leave. */
+const oversizedSlowMs = 60_000
 
 export interface ReadFigures {
   readonly waiting: Readonly<Record<Lane, number>>
@@ -122,7 +126,13 @@ export class ReadBudget {
   readonly #limits: ReadLimits
   readonly #slices: Slices
   readonly #unsent: Unsent<ReaderState>
-  readonly #lanes = { single: newLane(), blob: newLane(), live: newLane(), backlog: newLane() }
+  readonly #lanes = {
+    single: newLane(),
+    blob: newLane(),
+    large: newLane(),
+    live: newLane(),
+    backlog: newLane(),
+  }
   readonly #waiting = new Set<Read>()
   readonly #connections = new WeakMap<Connection, ConnectionState>()
   /** Oldest first. */
@@ -165,11 +175,12 @@ export class ReadBudget {
   }
 
   figures(): ReadFigures {
-    const { single, blob, live, backlog } = this.#lanes
+    const { single, blob, large, live, backlog } = this.#lanes
     return {
       waiting: {
         single: single.queue.size,
         blob: blob.queue.size,
+        large: large.queue.size,
         live: live.queue.size,
         backlog: backlog.queue.size,
       },
@@ -216,7 +227,7 @@ export class ReadBudget {
   #admit(): void {
     for (const lane of lanes) {
       const { queue, running } = this.#lanes[lane]
-      while (running.size < this.#limits.turnsPerLane && this.#hasMemory(lane)) {
+      while (this.#hasTurn(lane, running.size) && this.#hasMemory(lane)) {
         const read = queue.shift()
         if (read === undefined) break
         this.#waiting.delete(read)
@@ -225,6 +236,11 @@ export class ReadBudget {
       }
     }
     if (this.#waiting.size > 0) this.#sweeper ??= setTimeout(() => this.#sweep(), sweepMs).unref()
+  }
+
+  #hasTurn(lane: Lane, runningCount: number): boolean {
+    if (lane !== 'large') return runningCount < this.#limits.turnsPerLane
+    return runningCount === 0 && this.#unsent.oversized.size === 0
   }
 
   #hasMemory(lane: Lane): boolean {
@@ -300,6 +316,8 @@ export class ReadBudget {
     for (const read of this.#waiting) if (read.deadlineMs <= nowMs) this.#remove(read)
     const isShort = lanes.some((lane) => this.#lanes[lane].queue.size > 0 && !this.#hasMemory(lane))
     const slow = isShort ? [...this.#unsent.excess(nowMs - slowMs, memoryBytes / 4)] : []
+    for (const { holder, sinceMs } of this.#lanes.large.queue.size > 0 ? this.#unsent.oversized : [])
+      if (sinceMs <= nowMs - oversizedSlowMs) slow.push(holder)
     for (const socket of new Set(slow.map((reader) => reader.socket))) {
       this.#disconnectedCount += 1
       socket.destroy?.()

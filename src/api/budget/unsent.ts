@@ -20,6 +20,8 @@ export class Unsent<H extends Holder> {
   /** Oldest first. */
   readonly #holds = new Set<Hold<H>>()
   readonly #holderCounts = new Map<Payload, number>()
+  /** The holds whose payload is counted only in part. */
+  readonly oversized = new Set<Hold<H>>()
   sizeBytes = 0
 
   /** @param payloadMaxBytes a larger payload counts as this much, so that it can be sent while others are served. */
@@ -32,10 +34,12 @@ export class Unsent<H extends Holder> {
     if (count === 0) this.sizeBytes += this.#bytesOf(hold)
     this.#holderCounts.set(hold.payload, count + 1)
     this.#holds.add(hold)
+    if (hold.payload.length > this.#payloadMaxBytes) this.oversized.add(hold)
   }
 
   delete(hold: Hold<H>): void {
     if (!this.#holds.delete(hold)) return
+    this.oversized.delete(hold)
     const count = this.#holderCounts.get(hold.payload) ?? 0
     if (count > 1) this.#holderCounts.set(hold.payload, count - 1)
     else {

@@ -230,7 +230,13 @@ test('every route that reads stored data waits for the budget, and then gets 503
   assert.equal((await post('/v1/messages', { data: 'AA==' })).statusCode, 202)
   assert.equal((await post('/v1/messages/states', { ids: [hash] })).statusCode, 200)
   await settle()
-  assert.deepEqual(budget.figures().waiting, { single: single.length + 2, blob: 0, live: 7, backlog: 7 })
+  assert.deepEqual(budget.figures().waiting, {
+    single: single.length + 2,
+    blob: 0,
+    large: 0,
+    live: 7,
+    backlog: 7,
+  })
   await pass(15_000)
   for (const { statusCode, headers } of await Promise.all(replies))
     assert.deepEqual([statusCode, headers['retry-after']], [503, '1'])
@@ -239,4 +245,30 @@ test('every route that reads stored data waits for the budget, and then gets 503
   for (const url of [...single, ...ranges(1)]) assert.notEqual((await get(url)).statusCode, 503, url)
   await settle()
   assert.equal(budget.figures().unsentBytes, 0)
+})
+
+test('large reads run one at a time, and none while a reply that is counted only in part is unsent', async (t) => {
+  const { read, served, occupy, hold, pass } = aBudget(t, { turnsPerLane: 2 })
+  const turn = await occupy('large')
+  const waiting = inTurn(occupy('large'), async () => served.push('large'))
+  waiting.catch(() => undefined)
+  assert.equal(await read('ordinary', { lane: 'blob' }), true)
+  const slow = hold('slow', 251)
+  turn.end()
+  await pass(1_000)
+  assert.deepEqual([served, slow.destroyed], [['ordinary'], false])
+  slow.destroy()
+  await waiting
+  assert.deepEqual(served, ['ordinary', 'large'])
+})
+
+test('a reply that holds up large reads has a minute to leave', async (t) => {
+  const { budget, hold, pass } = aBudget(t)
+  const slow = hold('slow', 251)
+  const waiting = budget.open('rollup', new FakeSocket()).begin('large', 'stream')
+  await pass(59_000)
+  assert.equal(slow.destroyed, false)
+  await pass(1_000)
+  assert.equal(slow.destroyed, true)
+  ;(await waiting).end()
 })

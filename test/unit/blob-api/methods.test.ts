@@ -5,6 +5,7 @@ import { commitmentOf } from '../../../src/blob-api/commitment.ts'
 import { lastMessageOf } from '../../../src/blob-api/cut-blobs.ts'
 import { listOfPieces } from '../../../src/blob-api/large-blobs.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
+import { messageNamespaceOf } from '../../../src/blob-api/namespace.ts'
 import { requestOf } from '../../../src/blob-api/rpc.ts'
 import { Turns } from '../../../src/blob-api/turns.ts'
 import { unpaced } from '../../../src/util/steps.ts'
@@ -370,4 +371,35 @@ test('a node that is behind denies no header, and names the head once it has it'
   const head = call<{ height: string }>('header.NetworkHead')
   await submit('a=1')
   assert.equal((await head).height, '1')
+})
+
+test('a read of over 24 MiB of blobs starts again in the lane for large reads, and returns them all', async () => {
+  const node = new FakeNode()
+  node.finalise()
+  const namespace = messageNamespaceOf(Buffer.from(rollup, 'base64'))
+  const message = { namespace, data: new Uint8Array(64 * 1024).fill(7) }
+  const genuine = await node.block(1)
+  for (const [count, expected] of [
+    [384, ['blob']],
+    [385, ['blob', 'large']],
+  ] as const) {
+    node.block = async () => ({ ...genuine, messages: Array(count).fill({ id: 'same', message }) }) as never
+    const lanes: string[] = []
+    const begin = async (lane: string) => {
+      lanes.push(lane)
+      return unpaced
+    }
+    const call = {
+      method: 'blob.GetAll',
+      params: [1, [rollup]],
+      address: '',
+      signal: new AbortController().signal,
+    }
+    const blobs = (await new Methods(node).answer({
+      ...call,
+      reading: { begin, laneFrom: () => 'live' },
+    })) as { data: string }[]
+    assert.deepEqual([lanes, blobs.length], [expected, count])
+    assert.equal(JSON.parse(JSON.stringify(blobs.at(-1))).data, Buffer.from(message.data).toString('base64'))
+  }
 })
