@@ -4,6 +4,7 @@
 services:
   node:
     environment:
+      DISEQ_CLOSED: "on"
       DISEQ_PERMISSIONED: "on"
       DISEQ_ACCOUNTS_FILE: /accounts/accounts.yaml
     volumes:

@@ -117,11 +117,14 @@ class Node implements RunningNode {
     await this.#startAll(home, chain)
     const servers: ApiServer[] = []
     const { ports, budgets, watch } = createViews(home, chain, servers)
-    await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
+    const guardRefusal = await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       config,
-      ports,
+      ports: {
+        ...ports,
+        submitMessages: async (...write) => guardRefusal() ?? ports.submitMessages(...write),
+      },
       budgets,
       log,
       servers,

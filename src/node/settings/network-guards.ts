@@ -1,6 +1,7 @@
 // A node that starts in a closed network takes over the guards that it lacks (docs/run/permissioned.md). A restored home
 // may be older than they are, and a new one never had them. A network that was launched closed needs none of this.
 import type { Accounts } from '../../accounts/index.ts'
+import type { SubmitRefusal } from '../../api/index.ts'
 import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { type Guards, type Network, parseAddress } from '../../network/index.ts'
@@ -13,6 +14,13 @@ const pollMs = 50
 const holdMaxMs = 3_000
 /** After a node has been ready for this long, its start is over. */
 const settledAfterMs = 10_000
+
+const unknownNetwork: SubmitRefusal = {
+  kind: 'refused',
+  code: 'no-validator',
+  reason:
+    'this new node has yet to learn from its peers whether the network is closed; try another, or retry shortly',
+}
 
 const claims: Readonly<Record<Guard, (guards: Guards) => boolean>> = {
   permissioned: (guards: Guards) => guards.isPermissioned,
@@ -58,34 +66,49 @@ interface StartingNode {
 }
 
 /** Stops the node with `GuardsAdopted` if its peers have a guard that it lacks, when it starts or becomes a validator.
- *  Resolves when the API may open. */
-export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<void> {
+ *  Resolves when the API may open, with a function that returns the refusal of writes while the node cannot tell. */
+export async function adoptGuards(
+  home: OpenHome,
+  node: StartingNode,
+): Promise<() => SubmitRefusal | undefined> {
   const { replica, accounts } = node
   const isRestored = home.role.signing?.gap !== undefined
   const lacking = () =>
     lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored }).filter(
       (guard) => guard !== 'permissioned' || !node.network.guards.isPermissioned,
     )
-  if (lacking().length === 0) return
+  if (lacking().length === 0) return () => undefined
   let wasValidator = replica.validator !== undefined
   home.parts.add(
     replica.onFinal(() => {
       if (wasValidator || replica.validator === undefined) return
       wasValidator = true
-      void surveyPeers(home, node, () => lacking().filter((guard) => guard === 'closed'))
+      surveyPeers(home, node, () => lacking().filter((guard) => guard === 'closed'))
     }),
   )
-  const opening = surveyPeers(home, node, lacking)
+  // An accepted write is passed on even after the node has closed itself. A validator of the genesis file that starts for the
+  // first time is launching its network, and a node with accounts already restricts its writers.
+  const isJoining =
+    home.store.tip.height === 0 && (!wasValidator || isRestored) && accounts.file === undefined
+  const { opening, isNetworkOpen } = surveyPeers(home, node, lacking)
   // A node that was not asked to keep guards starts without delay.
   if (lacking().some((guard) => guard !== 'closed'))
     await home.parts.start(
       () => opening,
       async () => undefined,
     )
+  return () => (isJoining && !isNetworkOpen() ? unknownNetwork : undefined)
 }
 
-/** Surveys the peers until the node has been ready for a while. Resolves once enough of them have been met, or could have. */
-function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[]): Promise<void> {
+interface RunningSurvey {
+  /** Resolves once enough peers have been met, or could have. */
+  readonly opening: Promise<void>
+  /** Whether a peer that the node relies on lacks the guards too, or the survey has ended without finding one. */
+  isNetworkOpen(): boolean
+}
+
+/** Surveys the peers until the node has been ready for a while. */
+function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[]): RunningSurvey {
   const { sets, parts } = home
   const { network, replica, accounts } = node
   const met = new Map<PeerId, Guards>()
@@ -100,9 +123,20 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
   const opening = Promise.withResolvers<void>()
   const startedMs = performance.now()
   let readyMs = Number.POSITIVE_INFINITY
-  const timer = setInterval(() => {
+  let isOver = false
+  const meetPeers = () => {
     for (const [peer, guards] of network.peerGuards())
       if (!met.has(peer) && (sets.members.has(peer) || hosts.includes(peer))) met.set(peer, guards)
+  }
+  const isNetworkOpen = () => {
+    if (isOver) return true
+    meetPeers()
+    const isOpen = (guards: Guards) => !lacking().some((guard) => claims[guard](guards))
+    // A follower may reach the chain only through peers that it has found by itself, which cannot close it.
+    return met.size === 0 ? node.isReady() : [...met.values()].some(isOpen)
+  }
+  const timer = setInterval(() => {
+    meetPeers()
     const { faultyMax, quorum } = sets.next.thresholds
     const nowMs = performance.now()
     const isHoldOver =
@@ -123,10 +157,11 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
     }
     if (isHoldOver) opening.resolve()
     if (node.isReady()) readyMs = Math.min(readyMs, nowMs)
-    if (nowMs - readyMs >= settledAfterMs) clearInterval(timer)
+    isOver = nowMs - readyMs >= settledAfterMs
+    if (isOver) clearInterval(timer)
   }, pollMs)
   parts.add(() => clearInterval(timer))
-  return opening.promise
+  return { opening: opening.promise, isNetworkOpen }
 }
 
 /** A node without blocks may meet only the peers that its operator named: a follower its bootstrap peer, a validator its
