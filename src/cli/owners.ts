@@ -31,8 +31,15 @@ export async function resolveOwner(
   registryOf: () => Promise<Registry | undefined>,
   terminal: Pick<Terminal, 'note'>,
 ): Promise<Owner | null> {
-  if (word.toLowerCase() === 'self') return 'self'
-  if (word.toLowerCase() === 'none') return null
+  if (/^(self|none)$/i.test(word)) {
+    // These words must work on a home whose files cannot be read, too.
+    const known = await registryOf().catch(() => undefined)
+    const namesake = known?.validators.find(({ name }) => name === word)
+    if (namesake === undefined) return word.toLowerCase() === 'self' ? 'self' : null
+    throw new UsageError(
+      `--of ${word}: a validator has this name; pass its peer id, ${namesake.peerId}, or write the keyword in other capitals`,
+    )
+  }
   const read = peerIds.fromText(word)
   const id = 'value' in read && read.value.length === 1 ? (read.value[0] as PeerId) : undefined
   const registry = await registryOf()
@@ -70,6 +77,19 @@ export function recordConfirmed(home: string, entries: readonly Entry[], setNumb
   if (setNumber === 0 || entries.length === 0) return
   const path = homePaths(home).confirmed
   rewrite(path, new ConfirmedEntries(path).textWith(entries, setNumber))
+}
+
+/** A node recognizes some successors only by the owner of their entry or account. @throws UsageError if removing the entry of
+ *  these peers would hide one. */
+export function requireNoSuccessor(ids: readonly string[], view: AccessView | undefined): void {
+  const successor = view?.successors.find(
+    ({ peerId }) =>
+      ids.includes(peerId) && view.peers.some((peer) => peer.peerId === peerId && peer.owner !== null),
+  )
+  if (successor !== undefined)
+    throw new UsageError(
+      `nothing was changed, because ${successorText(successor)}, or else first clear the entry's owner with --of none`,
+    )
 }
 
 /** Only the operator knows whether a successor replaces a stolen key or belongs to an expelled company. */

@@ -16,6 +16,14 @@ export function nameText(name: string): string {
   return `"${escaped}"`
 }
 
+export const reservedNameReason =
+  'a validator\'s name cannot be a number, a peer id, "self" or "none"; choose another'
+
+/** Whether commands would take a name for something else: an index, an owner's keyword, or a peer id. */
+export function isReservedName(name: string): boolean {
+  return /^(\d+|self|none)$|^12D3KooW/i.test(name.trim())
+}
+
 /** Lists the validators at these indexes of a registry. One without a name is called by its index. */
 export function namesOf(
   { validators }: { readonly validators: readonly Pick<Validator, 'name'>[] },

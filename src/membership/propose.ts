@@ -2,7 +2,7 @@
 import { decodeSetRequest, encodeSetRequest, maxRegistrySize, maxValidators } from '../codec/index.ts'
 import type { SetRequest, TimeMs, Validator, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { changedValidators } from './difference.ts'
-import { nameText } from './names.ts'
+import { isReservedName, nameText, reservedNameReason } from './names.ts'
 import { changedParameters, contradiction, parametersFrom, type ParameterSetting } from './parameters.ts'
 
 /** A requested voting power for a validator. */
@@ -47,6 +47,9 @@ export function proposeChange({
       throw contradiction(
         `${nameOf(incoming, index)}: already a validator; use --power to change its voting power`,
       )
+    // A validator that has such a name from an earlier release keeps it when it rotates its keys.
+    if (isReservedName(incoming.name) && !set.validators.some(({ name }) => name === incoming.name))
+      throw contradiction(`${nameText(incoming.name)}: ${reservedNameReason}`)
     // The name and keys at an index never change.
     change(index, known === undefined ? incoming : { ...known, power: incoming.power })
   }
@@ -68,14 +71,18 @@ export function proposeChange({
   return request
 }
 
-/** Resolves an index, or a name that is unique among the validators with voting power, to an index. */
+/** Resolves an index, a peer id, or a name that is unique among the validators with voting power, to an index. */
 export function findValidator(validators: readonly Validator[], who: string): ValidatorIndex {
   const wanted = who.trim().normalize('NFC')
+  const byId = validators.findIndex(({ peerId }) => peerId === wanted)
+  if (byId >= 0) return byId
+  const found = validators.flatMap(({ name, power }, index) => (name === wanted && power > 0 ? [index] : []))
   if (/^\d{1,4}$/.test(wanted)) {
+    if (found.some((index) => index !== Number(wanted)))
+      throw contradiction(`${wanted}: both an index and the name of another validator; use the peer id`)
     if (Number(wanted) < validators.length) return Number(wanted)
     throw contradiction(`validator ${wanted}: the highest index is ${validators.length - 1}`)
   }
-  const found = validators.flatMap(({ name, power }, index) => (name === wanted && power > 0 ? [index] : []))
   const [first] = found
   if (first !== undefined && found.length === 1) return first
   if (first !== undefined)

@@ -19,7 +19,7 @@ import {
   requireExactChange,
 } from './accounts/entry-edits.ts'
 import { type Change, type EditOptions, edit, type Target, targetOf } from './accounts/file-edit.ts'
-import { confirmation, ownerNames, ownerOf } from './accounts/ownership.ts'
+import { confirmation, ownerNames, ownerOf, requireRemovable } from './accounts/ownership.ts'
 import { patternText, requireNamedRights, rightsText } from './accounts/rights.ts'
 
 interface Options extends CommonOptions {
@@ -121,6 +121,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .argument('<name>', "the account's name")
     .action(async (name: string, options: Options) => {
       const target = targetOf(options, context.terminal)
+      if (target.kind === 'of-home') await requireRemovable(name, target.path, target.home)
       await edit(target, context.terminal, (document, before) => {
         if (!Object.hasOwn(before.accounts ?? {}, name))
           throw new UsageError(`${target.path} has no account ${name}`)

@@ -23,6 +23,7 @@ import { UsageError } from '../errors.ts'
 import { formatTime } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 import { closeHome, requirePrivateKeys } from '../../home/privacy.ts'
+import { isReservedName, reservedNameReason } from '../../membership/names.ts'
 import { editLists } from '../peer-lists.ts'
 
 interface Options extends CommonOptions {
@@ -66,6 +67,7 @@ export function addKeysCommand(program: Command, context: Context): void {
     .action((options: Options) => {
       if (options.rotate) return (options.finish ? switchKeys : makeNextKeys)(options, context)
       if (options.finish) throw new UsageError('--finish requires --rotate')
+      if (isReservedName(options.name)) throw new UsageError(`--name: ${reservedNameReason}`)
       return makeOrShowKeys(options, context)
     })
 }

@@ -4,11 +4,13 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { tokenHashOf } from '../../../src/accounts/index.ts'
 import { allowNotes } from '../../../src/cli/commands/access/notes.ts'
+import { resolveOwner } from '../../../src/cli/owners.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { findValidator } from '../../../src/membership/propose.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { diseq } from '../../support/operators.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -185,4 +187,30 @@ test('an edit of the accounts keeps an explicit "requireAccounts: off"', async (
   await run('accounts add app')
   await run('accounts rotate app')
   assert.equal(config().requireAccounts, 'off')
+})
+
+test('naming an owner lifts no denial', async (t) => {
+  const { peer, run, fails, config } = aStoppedHome(t)
+  await run(`access deny ${peer}`)
+  for (const owner of ['node1', 'self', 'none'])
+    await fails(`access allow ${peer} --of ${owner}`, /--of lifts no denial/)
+  assert.deepEqual([config().allowlist, config().denylist], [[], [peer]])
+})
+
+test("a validator's name is never taken for a keyword or an index", async (t) => {
+  const { fails, peer } = aStoppedHome(t)
+  for (const name of ['1', 'Self', 'none', peer])
+    await fails(`keys --name ${name}`, /name cannot be a number/)
+  const validators = ['1', 'Self'].map((name, at) => ({ name, peerId: `id${at}`, power: 1 }))
+  const ownerOf = (word: string) =>
+    resolveOwner(word, async () => ({ validators, peers: [], self: peer }) as never, {
+      note: () => undefined,
+    })
+  await assert.rejects(ownerOf('Self'), /a validator has this name; pass its peer id, id1/)
+  assert.equal(await ownerOf('self'), 'self')
+  assert.throws(() => findValidator(validators as never, '1'), /both an index and the name of another/)
+  assert.deepEqual(
+    ['0', 'id0', 'id1'].map((who) => findValidator(validators as never, who)),
+    [0, 0, 1],
+  )
 })

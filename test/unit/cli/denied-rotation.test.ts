@@ -419,12 +419,14 @@ test('naming a denied company as the owner of its key does not release that key'
   assertStaysOut(node, rotation)
 })
 
-test('removing the entry of a successor names it once more', async (t) => {
+test('the entry of a successor is not removed until the successor is denied', async (t) => {
   const node = aCommandedNode(t)
   await node.run('allow', newKey, '--of', dansName)
   node.apply(joining)
   await node.run('deny', dansName)
-  assert.match(await node.run('remove', newKey), namesSuccessor)
+  await assert.rejects(node.run('remove', newKey), namesSuccessor)
+  await node.run('deny', newKey)
+  await node.run('remove', newKey)
 })
 
 test('a node with an older database keeps the files that it has signed since', async (t) => {

@@ -27,6 +27,11 @@ test('incoming validators go to the end, outgoing validators keep their place, a
   assert.deepEqual([request.number, request.until, request.limits], [1, 9, set.limits])
 })
 
+test('an incoming validator cannot have a name that commands would take for something else', () => {
+  for (const name of ['1', 'Self'])
+    assert.throws(() => propose({ added: [{ ...aValidator(4), name }] }), /name cannot be/)
+})
+
 test('who comes back gets the old place, with the old name', () => {
   const left = {
     ...set,
@@ -88,9 +93,11 @@ describe('a request is refused by name', () => {
   })
 })
 
-test('a name that looks like the end of a roll is found by its index first', () => {
+test('a name that looks like an index is refused, and a peer id finds the validator', () => {
   const numbered = { ...set, validators: set.validators.map((known) => ({ ...known, name: '0' })) }
-  assert.deepEqual(powersOf(propose({ set: numbered, powers: [{ who: '0', power: 0 }] })), [0, 1, 1, 1])
+  const without = (who: string) => powersOf(propose({ set: numbered, powers: [{ who, power: 0 }] }))
+  assert.throws(() => without('0'), /both an index and the name/)
+  assert.deepEqual(without(aValidator(0).peerId), [0, 1, 1, 1])
 })
 
 test('the difference tells who comes and goes, and how much may fail', () => {

@@ -10,7 +10,7 @@ import { until } from '../../file-edits.ts'
 import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
 import { isNodeRunning } from '../../node-liveness.ts'
-import { recordConfirmed, resolveOwner } from '../../owners.ts'
+import { recordConfirmed, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
 import { companiesOf, coverIncomingKeys, markCovered, uncoverKeys, withAllRequests } from './incoming-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
@@ -110,6 +110,11 @@ export async function change(
   requireNoFault(peers, edit === edits.deny ? chosenIdRemedy : '', (peer) =>
     peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, owner),
   )
+  if (edit === edits.remove)
+    requireNoSuccessor(
+      peers.map(({ peerId }) => peerId),
+      view,
+    )
   if (edit === edits.allow && !owner && view !== undefined)
     recordConfirmed(
       home,
@@ -213,6 +218,8 @@ function faultOf(
     const meant = meantPeer(peer.peerId, view)
     return meant && `is not a known peer; did you mean ${peerText(meant)}?`
   }
+  if (peer.reasons.includes('denylist') && owner !== undefined)
+    return 'is denied, and --of lifts no denial; allow it without --of first'
   if (peer.reasons.includes('account') && !peer.reasons.includes('allowlist') && owner !== undefined)
     return `has an account, whose limits the allowlist would lift; use "diseq accounts set --of"`
   const isLapsed = peer.owner?.state === 'left' && !peer.reasons.includes('validator')

@@ -119,18 +119,15 @@ function whyKeptOut({ owner, reasons }: Peer): string {
     : `has no access yet (${reasons.join(', ')}); "diseq status" says what this node waits for`
 }
 
-export function removalNotes(removed: readonly Peer[], before: AccessView, after: AccessView): string[] {
+export function removalNotes(removed: readonly Peer[], _before: AccessView, after: AccessView): string[] {
   const isRemoved = (id: string) => removed.some(({ peerId }) => peerId === id)
-  const stillAdmitted = after.peers
+  return after.peers
     .filter(({ peerId, reads }) => reads.length > 0 && isRemoved(peerId))
     .filter(({ reasons }) => !reasons.includes('validator'))
     .map(
       (peer) =>
         `${peerText(peer)} still has access (${peer.reasons.join(', ')}); "diseq access deny" ends it.`,
     )
-  // The entry may have been all that linked a validator to a denied company.
-  const successors = before.successors.filter(({ peerId }) => isRemoved(peerId))
-  return [...stillAdmitted, ...successors.map((successor) => `Warning: ${successorText(successor)}.`)]
 }
 
 /** Lists every account, and every peer but the validators. It leaves out the former keys of other validators, such as those

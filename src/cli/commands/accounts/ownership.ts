@@ -1,9 +1,11 @@
 // The owner of an account, by the validators that a home's files name. They can be read while its node runs.
 import type { Owner } from '../../../accounts/index.ts'
+import { readAccountsFile } from '../../../home/accounts-file.ts'
 import { loadSettings } from '../../../home/config.ts'
 import { permissioningOf } from '../../../home/guard-rules.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
-import { recordConfirmed, resolveOwner } from '../../owners.ts'
+import { isThere, readTextFile } from '../../../home/text.ts'
+import { recordConfirmed, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import type { Terminal } from '../../terminal.ts'
 import { storedView } from '../access/view.ts'
 
@@ -16,6 +18,15 @@ export async function ownerOf(
   const registryOf = async () =>
     home === undefined ? undefined : { ...(await storedView(home)), self: peerIdOfHome(home) }
   return word === undefined ? undefined : resolveOwner(word, registryOf, terminal)
+}
+
+/** @throws UsageError if the account is how the node knows a denied validator's successor. */
+export async function requireRemovable(name: string, path: string, home: string): Promise<void> {
+  const { owner, peers = [] } =
+    (isThere(path) && readAccountsFile(readTextFile(path), path).accounts?.[name]) || {}
+  // A home whose files cannot be read must not keep the operator from revoking an account.
+  if (owner !== undefined && peers.length > 0)
+    requireNoSuccessor(peers, await storedView(home).catch(() => undefined))
 }
 
 /** The names of the validators that own accounts, by any of their peer ids, as far as the home knows them. */
