@@ -117,13 +117,13 @@ class Node implements RunningNode {
     await this.#startAll(home, chain)
     const servers: ApiServer[] = []
     const { ports, budgets, watch } = createViews(home, chain, servers)
-    const guardRefusal = await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
+    const guarded = await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       config,
       ports: {
         ...ports,
-        submitMessages: async (...write) => guardRefusal() ?? ports.submitMessages(...write),
+        submitMessages: guarded(ports.submitMessages),
       },
       budgets,
       log,

@@ -1,7 +1,8 @@
 // A node that starts in a closed network takes over the guards that it lacks (docs/run/permissioned.md). A restored home
 // may be older than they are, and a new one never had them. A network that was launched closed needs none of this.
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Accounts } from '../../accounts/index.ts'
-import type { SubmitRefusal } from '../../api/index.ts'
+import type { ApiPorts, SubmitRefusal } from '../../api/index.ts'
 import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { type Guards, type Network, parseAddress } from '../../network/index.ts'
@@ -14,6 +15,8 @@ const pollMs = 50
 const holdMaxMs = 3_000
 /** After a node has been ready for this long, its start is over. */
 const settledAfterMs = 10_000
+
+type Submit = ApiPorts['submitMessages']
 
 const unknownNetwork: SubmitRefusal = {
   kind: 'refused',
@@ -66,18 +69,15 @@ interface StartingNode {
 }
 
 /** Stops the node with `GuardsAdopted` if its peers have a guard that it lacks, when it starts or becomes a validator.
- *  Resolves when the API may open, with a function that returns the refusal of writes while the node cannot tell. */
-export async function adoptGuards(
-  home: OpenHome,
-  node: StartingNode,
-): Promise<() => SubmitRefusal | undefined> {
+ *  Resolves when the API may open, with a function that keeps writes out while the node cannot tell. */
+export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<(submit: Submit) => Submit> {
   const { replica, accounts } = node
   const isRestored = home.role.signing?.gap !== undefined
   const lacking = () =>
     lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored }).filter(
       (guard) => guard !== 'permissioned' || !node.network.guards.isPermissioned,
     )
-  if (lacking().length === 0) return () => undefined
+  if (lacking().length === 0) return (submit) => submit
   let wasValidator = replica.validator !== undefined
   home.parts.add(
     replica.onFinal(() => {
@@ -90,21 +90,33 @@ export async function adoptGuards(
   // first time is launching its network, and a node with accounts already restricts its writers.
   const isJoining =
     home.store.tip.height === 0 && (!wasValidator || isRestored) && accounts.file === undefined
-  const { opening, isNetworkOpen } = surveyPeers(home, node, lacking)
+  const { opening, foundOpen } = surveyPeers(home, node, lacking)
   // A node that was not asked to keep guards starts without delay.
   if (lacking().some((guard) => guard !== 'closed'))
     await home.parts.start(
       () => opening,
       async () => undefined,
     )
-  return () => (isJoining && !isNetworkOpen() ? unknownNetwork : undefined)
+  return isJoining ? (submit) => afterVerdict(foundOpen, submit) : (submit) => submit
+}
+
+/** Holds writes, in their order, while the node meets its peers, and refuses those that would wait longer. */
+function afterVerdict(foundOpen: Promise<void>, submit: Submit): Submit {
+  let isOpen = false
+  const opened = foundOpen.then(() => {
+    isOpen = true
+  })
+  return async (...write) => {
+    if (!isOpen) await Promise.race([opened, pause(holdMaxMs, undefined, { ref: false })])
+    return isOpen ? submit(...write) : unknownNetwork
+  }
 }
 
 interface RunningSurvey {
   /** Resolves once enough peers have been met, or could have. */
   readonly opening: Promise<void>
-  /** Whether a peer that the node relies on lacks the guards too, or the survey has ended without finding one. */
-  isNetworkOpen(): boolean
+  /** Resolves once a peer that the node relies on lacks the guards too, or the survey has ended without finding one. */
+  readonly foundOpen: Promise<void>
 }
 
 /** Surveys the peers until the node has been ready for a while. */
@@ -123,20 +135,11 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
   const opening = Promise.withResolvers<void>()
   const startedMs = performance.now()
   let readyMs = Number.POSITIVE_INFINITY
-  let isOver = false
-  const meetPeers = () => {
+  const verdict = Promise.withResolvers<void>()
+  const isOpen = (guards: Guards) => !lacking().some((guard) => claims[guard](guards))
+  const timer = setInterval(() => {
     for (const [peer, guards] of network.peerGuards())
       if (!met.has(peer) && (sets.members.has(peer) || hosts.includes(peer))) met.set(peer, guards)
-  }
-  const isNetworkOpen = () => {
-    if (isOver) return true
-    meetPeers()
-    const isOpen = (guards: Guards) => !lacking().some((guard) => claims[guard](guards))
-    // A follower may reach the chain only through peers that it has found by itself, which cannot close it.
-    return met.size === 0 ? node.isReady() : [...met.values()].some(isOpen)
-  }
-  const timer = setInterval(() => {
-    meetPeers()
     const { faultyMax, quorum } = sets.next.thresholds
     const nowMs = performance.now()
     const isHoldOver =
@@ -157,11 +160,13 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
     }
     if (isHoldOver) opening.resolve()
     if (node.isReady()) readyMs = Math.min(readyMs, nowMs)
-    isOver = nowMs - readyMs >= settledAfterMs
+    const isOver = nowMs - readyMs >= settledAfterMs
     if (isOver) clearInterval(timer)
+    // A follower may reach the chain only through peers that it has found by itself, which cannot close it.
+    if (isOver || (met.size === 0 ? node.isReady() : [...met.values()].some(isOpen))) verdict.resolve()
   }, pollMs)
   parts.add(() => clearInterval(timer))
-  return { opening: opening.promise, isNetworkOpen }
+  return { opening: opening.promise, foundOpen: verdict.promise }
 }
 
 /** A node without blocks may meet only the peers that its operator named: a follower its bootstrap peer, a validator its
