@@ -66,7 +66,7 @@ const chapters: Chapters = {
       printf '[Service]\\nExecStart=\\nExecStart=/bin/touch /srv/started\\n' > ${counter}
       systemctl daemon-reload; systemctl start diseq-backup.path`)
     for (let round = 0; round < 5; round++)
-      for (const change of ['add drill --read all', 'remove drill']) {
+      for (const change of ['add drill --read-only', 'remove drill']) {
         await anna.type(`rm -f /srv/started; diseq accounts ${change}`)
         await anna.until('test -e /srv/started && ! systemctl list-jobs | grep diseq-backup')
       }
