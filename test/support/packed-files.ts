@@ -8,7 +8,7 @@ export function unpackFiles(scope: TestScope, files: Readonly<Record<string, str
   const directory = tempDir(scope)
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(directory, path)), { recursive: true })
-    writeFileSync(join(directory, path), content, 'base64')
+    writeFileSync(join(directory, path), content, { encoding: 'base64', mode: 0o600 })
   }
   return directory
 }
