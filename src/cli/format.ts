@@ -69,15 +69,9 @@ export function formatData(data: Uint8Array, maxLength = 60): string {
   return shown.length <= maxLength ? shown : `${shown.slice(0, maxLength - 1)}…`
 }
 
-/** A message's data in full: as it is if it is one line of text, otherwise like `formatData`. */
-export function formatRaw(data: Uint8Array): string {
-  const text = printableText(data)
-  return text === undefined || /[\n\r\u2028\u2029]/.test(text) ? formatData(data, Infinity) : text
-}
-
 function printableText(data: Uint8Array): string | undefined {
   try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(data)
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(data)
     return isPrintable(text) ? text : undefined
   } catch {
     // Not UTF-8.

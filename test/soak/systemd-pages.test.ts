@@ -81,7 +81,8 @@ test('a validator is checked and migrated, and its standby takes over', {
   await moved.type('systemctl stop diseq')
   await spare.until('diseq send --wait standby')
   await spare.type(
-    'diseq follow --from 1 --to latest --raw',
+    // The chain also has change requests, which are not text.
+    'diseq follow --from 1 --to latest --raw || [ $? = 1 ]',
     'launched',
     'rebuilt',
     'pruning',

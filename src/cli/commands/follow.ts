@@ -19,7 +19,7 @@ import {
   timeOrDateOption,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
-import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
+import { formatClock, formatNamespace, formatText, formatTime } from '../format.ts'
 import { readTrust } from '../genesis-trust.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import {
@@ -34,6 +34,7 @@ import { readSenders, SenderFilter, type Shown, trustOfNode } from '../senders.t
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { followLight, type LightFollowOptions } from './follow/light-follow.ts'
+import { rawFormatOf } from './follow/raw-format.ts'
 
 interface Options extends CommonOptions {
   readonly node?: string | readonly string[]
@@ -93,12 +94,12 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--count <n>',
-      'exit after this many messages',
+      'exit after this many messages; if --checkpoint keeps the position, after the rest of that block',
       integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
       '--raw',
-      "print only each message's text, in full; data that is not one line of text is quoted or in hex",
+      "print only each message's text, in full; data that is not one line of text is quoted or in hex, and outside a terminal makes the command fail",
     )
     .option('--date', 'start each line with the date, not only the time of day')
     .option(
@@ -124,7 +125,8 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
 }
 
-async function follow(options: Options, { terminal }: Context): Promise<void> {
+async function follow(options: Options, context: Context): Promise<void> {
+  const { terminal } = context
   checkOptions(options, terminal)
   const { selected, count } = options
   const nodes = [options.node ?? defaultNode(terminal.env)].flat()
@@ -147,6 +149,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     terminal,
     onEmpty,
     timeOf,
+    raw: options.raw && rawFormatOf(context),
     count: count ?? Number.POSITIVE_INFINITY,
   }
   terminal.endTornLine?.()
@@ -190,7 +193,7 @@ function checkOptions(options: Options, terminal: Terminal): void {
 
 type Reader = Pick<
   LightFollowOptions,
-  'nodes' | 'filter' | 'signal' | 'terminal' | 'onEmpty' | 'timeOf' | 'count'
+  'nodes' | 'filter' | 'signal' | 'terminal' | 'onEmpty' | 'timeOf' | 'raw' | 'count'
 >
 
 async function followVerified(options: Options, reader: Reader): Promise<void> {
@@ -204,7 +207,7 @@ async function followVerified(options: Options, reader: Reader): Promise<void> {
     await reachOf(httpOf(reader.nodes, reader.signal, readTrust(genesis).genesis.hash), to, reader.terminal)
   await followLight({
     ...{ ...reader, genesis, checkpoint, cursor, evidence, selected, from, since, to },
-    ...{ json: options.json === true, items: options.items === true, raw: options.raw === true },
+    ...{ json: options.json === true, items: options.items === true },
     onLatest: (height) => noteEmptyRange(from, height, reader.terminal),
   })
 }
@@ -226,7 +229,7 @@ async function followTrusted(options: Options, reader: Reader): Promise<void> {
     ...(from === undefined ? {} : { from }),
   })
   const format = (block: FollowedBlock, message: Message, shown: Shown): string => {
-    if (options.raw) return formatRaw(shown.content)
+    if (reader.raw) return reader.raw(shown.content, { height: block.height, index: message.index })
     if (options.json) return jsonOf(block, message, shown.fields)
     return `${timeOf(block.time)}  ${lineOf(block, message, shown.columns)}`
   }

@@ -179,13 +179,14 @@ test('a stream since a future time skips the blocks that become final before it'
   assert.deepEqual(streamed, [6, 7])
 })
 
-test('diseq follow --raw prints one full line per message, and an empty result gets a note', async (t) => {
-  const texts = [`a\t${'b'.repeat(80)}\t`, 'two\nlines', '\x1b[2J']
+test('diseq follow --raw prints one line per message, fails if that is not its data, and an empty result gets a note', async (t) => {
+  const texts = [`a\t${'b'.repeat(80)}\t`, 'two\nlines', '\x1b[2J', '\ufeffmark']
   const node = await (await aServer(t, [texts.map((text) => aMessage(text, { namespace: 'a' }))])).listen()
   const follow = (name: string) =>
     diseq(['follow', '--node', node, '--raw', '--to', 'latest', '--namespace', name])
-  const { out, err } = await follow('a')
-  assert.deepEqual([out.trimEnd().split('\n'), err], [[texts[0], '"two\\nlines"', '0x1b5b324a'], ''])
+  const { code, out, err } = await follow('a')
+  assert.deepEqual(out.trimEnd().split('\n'), [texts[0], '"two\\nlines"', '0x1b5b324a', '"\\ufeffmark"'])
+  assert.deepEqual([code, err.match(/\S+(?= is not one line of text)/g)], [1, ['1/1', '1/2', '1/3']])
   assert.match(
     (await follow('a\r')).err,
     /"a\\r" starts or ends with whitespace.\n.*has no messages in this range/,

@@ -23,7 +23,7 @@ async function follow(
   const mocked = t.mock.method(globalThis, 'fetch', fetch)
   const [out, err] = [[], []]
   const light = ['follow', '--light', '--genesis', file('genesis'), '--namespace', namespace, '--json']
-  const code = await runCli([...light, '--to', '7', ...args], {
+  const code = await runCli([...light, ...(args.includes('--to') ? [] : ['--to', '7']), ...args], {
     env: { DISEQ_NODE: 'http://a' },
     print: (line) => out.push(JSON.parse(line)),
     flush: async () => isWritten,
@@ -36,15 +36,15 @@ async function follow(
   return { code, out, err: err.join('\n'), places: out.map(({ height, index }) => `${height}/${index}`) }
 }
 
-test('a cursor file resumes within a block, and a checkpoint file repeats a partly printed one', async (t) => {
+test('a cursor file resumes within a block, and a checkpoint file after a whole one', async (t) => {
   const numbers = []
   for (const count of ['1', '2', '9', '9'])
     numbers.push((await follow(t, ['--cursor', file('c'), '--count', count])).out.map(({ number }) => number))
   assert.deepEqual(numbers, [[1], [2, 3], [4, 5, 6], []])
   const places = []
-  for (const count of ['1', '2', '1', '9', '9'])
+  for (const count of ['1', '2', '9', '9'])
     places.push((await follow(t, ['--checkpoint', file('k'), '--count', count])).places.join())
-  assert.deepEqual(places, ['1/0', '1/0,1/2', '3/0', '3/0,3/1,3/2,5/0', ''])
+  assert.deepEqual(places, ['1/0,1/2', '3/0,3/1,3/2', '5/0', ''])
 })
 
 test('a range that a signal cuts short is a failure', async (t) => {
@@ -66,8 +66,12 @@ test('a checkpoint file with only a block still resumes after it', async (t) => 
   await follow(t, ['--checkpoint', file('old'), '--count', '2'])
   const { height, id, time } = JSON.parse(readFileSync(file('old'), 'utf8'))
   writeFileSync(file('old'), JSON.stringify({ height, id, time }))
-  assert.deepEqual((await follow(t, ['--checkpoint', file('old'), '--count', '1'])).places, ['3/0'])
-  assert.deepEqual((await follow(t, ['--checkpoint', file('old')])).places, ['3/0', '3/1', '3/2', '5/0'])
+  assert.deepEqual((await follow(t, ['--checkpoint', file('old'), '--count', '1'])).places, [
+    '3/0',
+    '3/1',
+    '3/2',
+  ])
+  assert.deepEqual((await follow(t, ['--checkpoint', file('old')])).places, ['5/0'])
 })
 
 test('no position is saved past output that could not be written', async (t) => {
