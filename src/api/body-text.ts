@@ -1,24 +1,28 @@
-// Converts a request body to UTF-8 from whatever encoding the client used. `codec/text-encoding` handles the Unicode
-// encodings; older HTTP libraries send Latin-1 and declare it in the charset.
+// Converts a request body to UTF-8 from the encoding that its byte order mark (BOM) or its charset declares. Older
+// HTTP libraries send Latin-1.
 import { isUtf8 } from 'node:buffer'
-import { encodingOf, toUtf8 } from '../codec/index.ts'
+import { encodingOf } from '../codec/index.ts'
 import { ApiError } from './errors.ts'
 
 /** Converts to UTF-8 without a BOM. Bytes that are not valid text are returned unchanged, for the parser to reject.
  *  @param charset from the Content-Type header. */
 export function asUtf8(bytes: Buffer, charset?: string): Buffer {
-  const text = toUtf8(bytes)
-  if (text !== bytes) return Buffer.from(text.buffer, text.byteOffset, text.length)
-  // Valid UTF-8 with a wrong charset label is more common than the reverse.
-  return charset === undefined || isUtf8(bytes) ? bytes : decoded(bytes, charset)
+  const marked = encodingOf(bytes)
+  if (marked !== 'UTF-8') return decoded(bytes, marked)
+  // Valid UTF-8 with a wrong charset label is more common than the reverse. But ASCII in UTF-16 is valid UTF-8 too.
+  const isPlain = charset === undefined || (isUtf8(bytes) && !bytes.includes(0))
+  return isPlain ? withoutMark(bytes) : decoded(bytes, charset)
 }
 
-/** Strips the BOM from a body's first line. Throws `ApiError` for UTF-16 and UTF-32, which cannot be split into lines
- *  at newline bytes. */
+/** Strips the BOM from a body's first line. Throws `ApiError` for UTF-16, which cannot be split into lines at newline
+ *  bytes. */
 export function firstLine(line: Buffer): Buffer {
-  const { encoding, markBytes } = encodingOf(line)
-  if (encoding === 'UTF-8') return line.subarray(markBytes)
-  throw new ApiError('invalid-json', `The body is encoded as ${encoding.slice(0, 6)}; send UTF-8.`)
+  if (encodingOf(line) === 'UTF-8') return withoutMark(line)
+  throw new ApiError('invalid-json', 'The body is encoded as UTF-16; send UTF-8.')
+}
+
+function withoutMark(bytes: Buffer): Buffer {
+  return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes
 }
 
 function decoded(bytes: Buffer, charset: string): Buffer {

@@ -84,7 +84,12 @@ export function takeTokenOfHome(home: string, url: string): void {
 
 /** The home's token may only read, and a node refuses with it what it allows an anonymous writer. */
 export function needsAccount(command: Command): boolean {
-  return ['send', 'open', 'account'].includes(command.name())
+  return isSending(command) || ['open', 'account'].includes(command.name())
+}
+
+/** Whether it is `diseq send` or `diseq import`, as opposed to `diseq signing import`. */
+export function isSending(command: Command): boolean {
+  return ['send', 'import'].includes(command.name()) && !command.parent?.parent
 }
 
 /** The Authorization header for a node, for requests that bypass fetch. */

@@ -8,7 +8,7 @@ import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { readTextFile } from '../home/text.ts'
 import { folder } from './command.ts'
-import { authorizationOf, needsAccount, takeTokenOfHome } from './credentials.ts'
+import { authorizationOf, isSending, needsAccount, takeTokenOfHome } from './credentials.ts'
 import { Failure } from './errors.ts'
 import { requireHome } from './home-folder.ts'
 
@@ -48,6 +48,13 @@ export function addHomeOfNode(command: Command): Command {
 export function defaultToNodeOfHome(command: Command, home: string): void {
   requireHome(home)
   if (command.getOptionValue('node') === undefined) command.setOptionValue('node', addressOfHome(home))
+  useGenesisOfHome(command, home)
+}
+
+/** Messages then go only to the home's network, and their finality is verified. */
+export function useGenesisOfHome(command: Command, home: string): void {
+  if (isSending(command) && command.getOptionValue('genesis') === undefined)
+    command.setOptionValue('genesis', homePaths(home).genesis)
 }
 
 /** The running node's address, or else the address in its config.
@@ -76,7 +83,7 @@ export function useTokenOfHome(home: string): void {
 }
 
 /** Also checks the node's identity, because another node may have taken the port of a stopped one. @throws Failure */
-async function useNodeOfHome(command: Command, home: string): Promise<void> {
+export async function useNodeOfHome(command: Command, home: string): Promise<void> {
   const address = addressOfHome(home)
   command.setOptionValue('node', address)
   if ((await isNodeOf(home, address)) === false)

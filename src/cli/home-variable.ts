@@ -1,33 +1,33 @@
-// DISEQ_HOME, for commands that need a home only to find its node. It is weaker than `--home`: earlier releases ignored
-// it here, so it supplies only what the command would otherwise lack.
+// DISEQ_HOME, for commands that need a home only to find its node. Unlike `--home`, it yields to DISEQ_NODE.
 import type { Command } from 'commander'
-import { Client, ClientError } from '../client/index.ts'
-import { defaultNode, folder } from './command.ts'
-import { authorizationOf, needsAccount } from './credentials.ts'
-import { shellWord } from './format.ts'
+import { folder } from './command.ts'
+import { authorizationOf, isSending, needsAccount } from './credentials.ts'
+import { UsageError } from './errors.ts'
 import { isHome } from './home-folder.ts'
-import { addressOfHome, useTokenOfHome } from './home-node.ts'
+import { addressOfHome, useGenesisOfHome, useNodeOfHome, useTokenOfHome } from './home-node.ts'
 import type { Terminal } from './terminal.ts'
 
-const timeoutMs = 3_000
-
-/** Points the command at the node of DISEQ_HOME, unless it names a node or one answers at the default address.
- *  @returns what to call once the command's own credentials are loaded: it adds the home's token if there are none. */
-export async function useHomeVariable(command: Command, terminal: Terminal): Promise<() => void> {
-  const found = homeIn(terminal.env)
-  if (found === undefined) return () => undefined
-  const { home, address } = found
-  const usual = defaultNode({})
-  const isNamed = command.getOptionValueSource('node') === 'cli' || Boolean(terminal.env.DISEQ_NODE)
-  if (!isNamed && address !== usual) {
-    if (await isNodeAt(usual))
-      terminal.note(
-        `Note: using the node at ${usual}. For the node of DISEQ_HOME, pass --home ${shellWord(home)} or set DISEQ_NODE=${address}.`,
-      )
-    else command.setOptionValue('node', address)
+/** Points the command at the node of DISEQ_HOME, unless it names a node.
+ *  @returns what to call once the command's own credentials are loaded: it adds the home's token if there are none, and
+ *  checks that no other node has taken the address. @throws UsageError */
+export function useHomeVariable(command: Command, env: Terminal['env']): (() => Promise<void>) | undefined {
+  const found = homeIn(env)
+  const isNamed = command.getOptionValueSource('node') === 'cli' || Boolean(env.DISEQ_NODE)
+  if (found === undefined) {
+    // Every login shell of a server has the variable, so others may read from the default node. A write cannot be undone.
+    if (isNamed || !isSending(command) || command.getOptionValue('genesis') !== undefined) return undefined
+    throw new UsageError(
+      `DISEQ_HOME names ${env.DISEQ_HOME}, which is not a home that you can read; correct it, or pass --node`,
+    )
   }
-  return () => {
+  const { home, address } = found
+  if (!isNamed) {
+    command.setOptionValue('node', address)
+    useGenesisOfHome(command, home)
+  }
+  return async () => {
     if (!needsAccount(command) && authorizationOf(address) === undefined) useTokenOfHome(home)
+    if (!isNamed) await useNodeOfHome(command, home)
   }
 }
 
@@ -39,14 +39,4 @@ function homeIn(env: Terminal['env']): { readonly home: string; readonly address
   } catch {
     return undefined
   }
-}
-
-/** Anything that asks for credentials counts, because a closed node says no more than that. */
-function isNodeAt(address: string): Promise<boolean> {
-  return new Client({ nodes: [address], timeoutMs, busyTimeoutMs: 0 }).status().then(
-    () => true,
-    (error: unknown) =>
-      error instanceof ClientError &&
-      (['busy', 'timeout'].includes(error.code) || error.status === 401 || error.status === 403),
-  )
 }

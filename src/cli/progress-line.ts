@@ -3,9 +3,13 @@ import { Progress } from '../util/progress.ts'
 import type { Terminal } from './terminal.ts'
 
 const everyMs = { line: 100, note: 60_000 }
+const barWidth = 16
 
 /** Each `task` has its own estimate. The function that is returned says whether it showed this step. */
-export function progressLine(terminal: Terminal): (task: string, done: number, total: number) => boolean {
+export function progressLine(
+  terminal: Terminal,
+  { hasBar = false } = {},
+): (task: string, done: number, total: number) => boolean {
   let current: { readonly task: string; readonly progress: Progress } | undefined
   let notedMs = performance.now()
   return (task, done, total) => {
@@ -18,9 +22,13 @@ export function progressLine(terminal: Terminal): (task: string, done: number, t
       notedMs = performance.now()
       terminal.note(line)
     }
-    terminal.progress(line)
+    terminal.progress(hasBar ? `${barOf(progress.percent)} ${line}` : line)
     return true
   }
+}
+
+function barOf(percent: number): string {
+  return `[${'#'.repeat(Math.floor((barWidth * percent) / 100)).padEnd(barWidth, '-')}]`
 }
 
 export function showCopyProgress(

@@ -70,7 +70,7 @@ export class Silence {
   #nodeOf(command: Command): string | undefined {
     if (!command.options.some(({ flags }) => flags === '--node <url>')) return undefined
     const { node } = command.opts<{ readonly node?: string | readonly string[] }>()
-    const hasDefault = ['send', 'follow'].includes(command.name())
+    const hasDefault = ['send', 'import', 'follow'].includes(command.name())
     const fallback = hasDefault ? defaultNode(this.terminal.env) : undefined
     return typeof node === 'string' ? node : (node?.[0] ?? fallback)
   }

@@ -1,6 +1,7 @@
 // A command's interface to standard I/O, the environment and signals. Tests substitute their own.
 import { fstatSync, fsyncSync } from 'node:fs'
 import { constants } from 'node:os'
+import { UsageError } from './errors.ts'
 import { endsWithinLine, writeWhole } from './output-file.ts'
 import { watchReader } from './reader-watch.ts'
 import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
@@ -93,7 +94,11 @@ export function processTerminal(): Terminal {
   return {
     env: process.env,
     columns: process.stdout.columns,
-    input: () => process.stdin,
+    input() {
+      // Node would read a directory as empty input.
+      if (fstatSync(0).isDirectory()) throw new UsageError('standard input is a directory')
+      return process.stdin
+    },
     print(line) {
       clearProgress()
       if (!isFile) return void process.stdout.write(`${line}\n`, onWritten)

@@ -1,57 +1,80 @@
-// Reads standard input line by line as it arrives, detecting the encoding from the first bytes.
-import { decodeAs, encodingOf, type TextEncoding, unitBytesOf } from '../home/text.ts'
+// Reads standard input or a file line by line, as it arrives.
+import { decodeText, encodingOf, firstBadLine, notTextReason } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 
-interface Line {
+export interface Line {
   readonly text: string
   /** One-based. */
   readonly line: number
 }
 
-/** Longer than any message in hex and UTF-32. Bounds the memory used by input without line breaks. */
+/** Longer than any message in hex. Bounds the memory used by input without line breaks. */
 export const lineBytesMax = 16 * 1024 * 1024
 
-/** Yields a stream's lines with their numbers. Lines are yielded in groups as they arrive, so that slow input is not
- *  delayed. A line ends with LF, CRLF or CR (optional on the last line), and trailing spaces are trimmed.
- *  @param onOtherLineEnd is called for a line end that `tail` would count differently: a lone CR, or any in UTF-16 or UTF-32.
+const stdin = 'standard input'
+
+/** Yields a stream's text in pieces that end with a line feed, or with the stream. It drops a byte order mark at the
+ *  start of any line, because `cat` leaves one for each file that it joins.
+ *  @param source names the stream in errors.
  *  @throws UsageError for a line that is not text, or longer than `lineBytesMax`, after yielding all lines before it. */
-export async function* linesOf(
-  input: AsyncIterable<Uint8Array>,
-  onOtherLineEnd = (): void => undefined,
-): AsyncGenerator<Line[]> {
-  let encoding: TextEncoding | undefined
+export async function* textOf(input: AsyncIterable<Uint8Array>, source = stdin): AsyncGenerator<Line> {
+  let line = 1
+  function* decode(bytes: Uint8Array): Generator<Line> {
+    const decoded = decodeText(bytes, 'UTF-8')
+    if (!decoded.ok) {
+      yield* decode(bytes.subarray(0, firstBadLine(bytes).offset))
+      throw new UsageError(`${source}: ${notTextReason('UTF-8', line)}`)
+    }
+    if (decoded.value !== '') yield { text: decoded.value.replaceAll('\n\ufeff', '\n'), line }
+    for (let at = bytes.indexOf(0x0a); at >= 0; at = bytes.indexOf(0x0a, at + 1)) line += 1
+  }
   let parts: Uint8Array[] = []
   let sizeBytes = 0
-  const lines = new LineSplitter(onOtherLineEnd)
-  for await (const chunk of input) {
-    parts.push(chunk)
-    sizeBytes += chunk.length
-    let end = 0
-    if (encoding === undefined) {
-      const start = Buffer.concat(parts)
-      if (!showsEncoding(start)) continue
-      const form = encodingOf(start)
-      encoding = form.encoding
-      parts = [start.subarray(form.markBytes)]
-      sizeBytes = start.length - form.markBytes
-      end = lastLineEnd(parts[0] ?? start, encoding, 0)
-    } else {
-      const before = sizeBytes - chunk.length
-      end = lastLineEnd(chunk, encoding, before)
-      if (end > 0) end += before
-    }
+  for await (const chunk of asUtf8(input, source)) {
+    const end = chunk.lastIndexOf(0x0a) + 1
     if (end > 0) {
-      const bytes = Buffer.concat(parts)
-      parts = [bytes.subarray(end)]
-      sizeBytes = bytes.length - end
-      yield* lines.split(bytes.subarray(0, end), encoding)
+      yield* decode(Buffer.concat([...parts, chunk.subarray(0, end)]))
+      parts = []
+      sizeBytes = 0
     }
-    if (sizeBytes > lineBytesMax) throw lines.tooLong()
+    parts.push(chunk.subarray(end))
+    sizeBytes += chunk.length - end
+    if (sizeBytes > lineBytesMax)
+      throw new UsageError(`${source}, line ${line}: longer than ${lineBytesMax} bytes`)
   }
-  const rest = Buffer.concat(parts)
-  if (rest.length === 0) return
-  const form = encoding === undefined ? encodingOf(rest) : { encoding, markBytes: 0 }
-  yield* lines.split(rest.subarray(form.markBytes), form.encoding)
+  yield* decode(Buffer.concat(parts))
+}
+
+/** Yields a stream's lines in groups as they arrive, so that slow input is not delayed. A line ends with LF or CRLF,
+ *  which is optional on the last line. All else is data. @throws as `textOf` */
+export async function* linesOf(input: AsyncIterable<Uint8Array>, source = stdin): AsyncGenerator<Line[]> {
+  for await (const { text, line } of textOf(input, source)) {
+    const texts = text.split(/\r?\n/)
+    if (text.endsWith('\n')) texts.pop()
+    // Text whose lines end with CR would otherwise be taken for one long line.
+    else if (text.includes('\r'))
+      throw new UsageError(
+        `${source}, line ${line}: has a carriage return but no line feed; end each line with LF or CRLF`,
+      )
+    yield texts.map((each, at) => ({ text: each, line: line + at }))
+  }
+}
+
+/** `linesOf` for input in which each line is a message. An empty line may be an empty message or mere spacing, so it is
+ *  refused, unless only empty lines follow it. */
+export async function* messageLinesOf(
+  input: AsyncIterable<Uint8Array>,
+  source = stdin,
+): AsyncGenerator<Line[]> {
+  let firstEmpty = Infinity
+  for await (const lines of linesOf(input, source)) {
+    firstEmpty = Math.min(firstEmpty, lines.find(({ text }) => text === '')?.line ?? Infinity)
+    yield lines.filter(({ line }) => line < firstEmpty)
+    if (lines.some(({ text, line }) => line > firstEmpty && text !== ''))
+      throw new UsageError(
+        `${source}, line ${firstEmpty}: the line is empty; remove empty lines, for example with "grep ."`,
+      )
+  }
 }
 
 /** All bytes of a stream. @throws UsageError if there are more than `maxBytes`. */
@@ -69,83 +92,35 @@ export async function allOf(
   return Buffer.concat(chunks)
 }
 
-class LineSplitter {
-  #line = 0
-  #endedWithCr = false
-  readonly #onOtherLineEnd: () => void
-
-  constructor(onOtherLineEnd: () => void) {
-    this.#onOtherLineEnd = onOtherLineEnd
-  }
-
-  tooLong(): UsageError {
-    return new UsageError(`standard input, line ${this.#line + 1}: longer than ${lineBytesMax} bytes`)
-  }
-
-  /** @param bytes complete lines, or the final line. */
-  *split(bytes: Uint8Array, encoding: TextEncoding): Generator<Line[]> {
-    if (unitBytesOf[encoding] > 1) this.#onOtherLineEnd()
-    const whole = decodeAs(bytes, encoding, this.#line + 1)
-    if (whole.ok) return yield this.#linesIn(whole.value)
-    // Yield the lines before the bad one, unless the input is an archive or document that only starts like text.
-    if (!whole.reason.startsWith('not text')) yield this.#validLinesIn(bytes, encoding)
-    throw new UsageError(`standard input: ${whole.reason}; use --file to send raw bytes`)
-  }
-
-  #validLinesIn(bytes: Uint8Array, encoding: TextEncoding): Line[] {
-    const unit = unitBytesOf[encoding]
-    let text = ''
-    for (let start = 0, at = 0; at < bytes.length; at += unit) {
-      if (!isLineBreak(bytes, at, encoding)) continue
-      const line = decodeAs(bytes.subarray(start, at + unit), encoding)
-      if (!line.ok) break
-      text += line.value
-      start = at + unit
+/** Converts a stream that starts with the byte order mark of UTF-16, and passes any other through. */
+async function* asUtf8(input: AsyncIterable<Uint8Array>, source: string): AsyncGenerator<Uint8Array> {
+  let start: Uint8Array = new Uint8Array()
+  let convert: ((chunk?: Uint8Array) => Uint8Array) | undefined
+  for await (const chunk of input) {
+    if (convert !== undefined) yield convert(chunk)
+    else {
+      start = Buffer.concat([start, chunk])
+      // A single line feed, as typed at a prompt, must not wait for a second byte.
+      if (start.length < 2 && start[0] !== 0x0a) continue
+      convert = converterOf(encodingOf(start), source)
+      yield convert(start)
     }
-    return this.#linesIn(text)
   }
+  yield convert?.() ?? start
+}
 
-  #linesIn(value: string): Line[] {
-    const text = this.#endedWithCr && value.startsWith('\n') ? value.slice(1) : value
-    if (/\r[^\n]/.test(this.#endedWithCr ? `\r${value}` : value)) this.#onOtherLineEnd()
-    this.#endedWithCr = value.endsWith('\r')
-    const texts = text.split(/\r\n|\n|\r/)
-    if (texts.at(-1) === '') texts.pop()
-    return texts.map((each) => ({ text: trimTrailingSpaces(each), line: ++this.#line }))
+/** The result takes each chunk, and then nothing for the end of the stream. */
+function converterOf(
+  encoding: ReturnType<typeof encodingOf>,
+  source: string,
+): (chunk?: Uint8Array) => Uint8Array {
+  if (encoding === 'UTF-8') return (chunk = new Uint8Array()) => chunk
+  const decoder = new TextDecoder(encoding, { fatal: true })
+  return (chunk) => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }))
+    } catch {
+      throw new UsageError(`${source}: ${notTextReason(encoding, 1)}`)
+    }
   }
-}
-
-/** Four bytes are enough to detect the encoding. Fewer suffice if they end a line and do not start a BOM, which
- *  suggests interactive input. */
-function showsEncoding(start: Uint8Array): boolean {
-  if (start.length >= 4) return true
-  const first = start[0] ?? 0
-  return !start.includes(0) && first < 0xef && (start.includes(0x0a) || start.includes(0x0d))
-}
-
-/** The offset after the last line break in a chunk, or 0. @param before the number of bytes preceding the chunk. */
-function lastLineEnd(chunk: Uint8Array, encoding: TextEncoding, before: number): number {
-  const unit = unitBytesOf[encoding]
-  if (unit === 1) return Math.max(chunk.lastIndexOf(0x0a), chunk.lastIndexOf(0x0d)) + 1
-  // A line break that straddles two chunks is picked up with the next line break.
-  const first = (unit - (before % unit)) % unit
-  for (let at = first + unit * Math.floor((chunk.length - first) / unit) - unit; at >= first; at -= unit)
-    if (isLineBreak(chunk, at, encoding)) return at + unit
-  return 0
-}
-
-function isLineBreak(bytes: Uint8Array, at: number, encoding: TextEncoding): boolean {
-  const unit = unitBytesOf[encoding]
-  const code = encoding.endsWith('LE') ? bytes[at] : bytes[at + unit - 1]
-  if (code !== 0x0a && code !== 0x0d) return false
-  return bytes.subarray(at, at + unit).filter((byte) => byte === 0).length === unit - 1
-}
-
-const spaces = ' \u00a0'
-
-/** Editors leave these unintentionally. Other whitespace is data: a trailing tab is an empty column of TSV. */
-function trimTrailingSpaces(text: string): string {
-  let end = text.length
-  while (end > 0 && spaces.includes(text.charAt(end - 1))) end -= 1
-  return text.slice(0, end)
 }

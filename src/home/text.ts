@@ -7,14 +7,13 @@ import { HomeError } from './home-error.ts'
 import { withRightsToRead } from './root-access.ts'
 
 export {
-  decodeAs,
   decodeText,
   encodingOf,
+  firstBadLine,
+  notTextReason,
   parseDateOrTime,
   parseTime,
   plainHex,
-  type TextEncoding,
-  unitBytesOf,
 } from '../codec/index.ts'
 export { plainValue } from '../util/plain-value.ts'
 

@@ -92,7 +92,8 @@ export class NodeProcess extends NodeHttp {
   /** Resolves when the node serves HTTP. */
   async start(...args: readonly string[]): Promise<void> {
     if (this.#child !== undefined) throw new Error(`${this.name} runs already`)
-    const flags = ['--home', this.home, '--log-format', 'json', '--log-level', this.#logLevel]
+    const defaults = { '--home': this.home, '--log-format': 'json', '--log-level': this.#logLevel }
+    const flags = Object.entries(defaults).flatMap((flag) => (args.includes(flag[0]) ? [] : flag))
     // The channel closes when this process ends, in whatever way, and then the node stops by itself.
     const [command, ...before] = [...this.#launcher, process.execPath, quickImports]
     const child = spawn(command ?? '', [...before, this.program, 'start', ...flags, ...args], {

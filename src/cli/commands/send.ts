@@ -18,9 +18,9 @@ import { readTrust } from '../genesis-trust.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
-import { InputPosition } from './send/input-position.ts'
-import { arrivalsOf, groupsOf } from './send/message-input.ts'
+import { arrivalsOf, groupsOf, requireNamespace } from './send/message-input.ts'
 import { Named, RetryingClient } from './send/retrying-client.ts'
+import { Tally } from './send/tally.ts'
 
 interface Options extends CommonOptions {
   readonly node?: string | readonly string[]
@@ -56,7 +56,7 @@ export function addSendCommand(program: Command, context: Context): void {
   command
     .argument(
       '[data...]',
-      'one message per argument; or "-" to read one per line from standard input, ignoring trailing spaces and empty lines',
+      'one message per argument; or "-" to read one per line from standard input, which must have no empty lines. To load a file, use "diseq import"',
     )
     .option(
       '--node <url>',
@@ -73,7 +73,7 @@ export function addSendCommand(program: Command, context: Context): void {
     .option('--hex', 'the data is hex-encoded')
     .option(
       '--file <path>',
-      'send this file\'s raw bytes as one message, or standard input with "-" (repeatable); files are sent after any other messages',
+      'send this file\'s raw bytes as one message, or standard input with "-" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
     .option('--wait', 'wait until the messages are final, and print their positions: id, height, index')
@@ -120,7 +120,7 @@ export function addSendCommand(program: Command, context: Context): void {
     )
     .option(
       '--genesis <file>',
-      'send only to the network of this trusted genesis file; required by --sign, --opens-at and --seller',
+      "send only to the network of this trusted genesis file (default: the home's); required by --sign, --opens-at and --seller",
     )
     .action((data: readonly string[], options: Options) => send(data, options, context))
 }
@@ -135,13 +135,12 @@ async function send(data: readonly string[], options: Options, context: Context)
   const client = new RetryingClient({ nodes, fanout, genesisHash, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
   const isSealed = (options.opensAt ?? options.seller) !== undefined
-  // A resumed run may need a later expiry, which changes every id.
-  const isUnique = isSealed || (sign ?? options.unique ?? options.expiresAt) !== undefined
-  const position = new InputPosition({ isUnique })
-  const unsigned = groupsOf(
-    arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal, position),
-    toMessage,
-  )
+  const tally = new Tally({ isOfLines: data[0] === '-', goal: options.wait ? 'final' : 'accepted' })
+  async function* arrivals(): AsyncGenerator<readonly OutgoingMessage[]> {
+    const sources = { data, files: options.file ?? [], isHex: options.hex === true }
+    for await (const arrived of arrivalsOf(sources, terminal)) yield arrived.map(toMessage)
+  }
+  const unsigned = groupsOf(arrivals())
   const sealing = isSealed
     ? await (await import('./send/sealing.ts')).sealingOf({ ...options, nodes }, terminal)
     : undefined
@@ -159,9 +158,9 @@ async function send(data: readonly string[], options: Options, context: Context)
   let lost = 0
   const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
   if (data[0] === '-') terminal.endTornLine?.()
-  const endWatch = noteInterruption(position, terminal)
+  const endWatch = noteInterruption(tally, terminal)
   try {
-    for await (const states of client.sendUntilRejected(position.passing(groups), {
+    for await (const states of client.sendUntilRejected(tally.passing(groups), {
       isFinalAwaited,
       waitTimeoutMs,
       onOverQuota,
@@ -174,7 +173,7 @@ async function send(data: readonly string[], options: Options, context: Context)
           context.exitCode = exitCodes.failed
         }
         const isDone = state.state === 'final' || (state.state === 'pending' && !isFinalAwaited)
-        position.noteResult({ isDone: isDone && problem === undefined })
+        tally.noteResult({ isDone: isDone && problem === undefined })
         count += 1
         if (state.isDuplicate === true) duplicates.add(String(count))
         if (state.state === 'pending') open.add(state.id)
@@ -184,7 +183,7 @@ async function send(data: readonly string[], options: Options, context: Context)
         terminal.progress(`${plural(count, 'message')} ${isFinalAwaited ? 'final' : 'accepted'}`)
     }
   } catch (error) {
-    throw position.explain(error, { isOrdered: options.spread !== true })
+    throw tally.explain(error)
   } finally {
     endNotes()
     endWatch()
@@ -194,7 +193,6 @@ async function send(data: readonly string[], options: Options, context: Context)
     terminal.note(
       `${plural(count - lost, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`,
     )
-  if (position.emptyCount > 0) terminal.note(`Skipped ${plural(position.emptyCount, 'empty line')}.`)
   if (duplicates.count > 0)
     terminal.note(
       `diseq: duplicate, sequenced only once: message${duplicates.count === 1 ? '' : 's'} ${duplicates} (use --unique to send identical messages separately)`,
@@ -213,7 +211,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   }
 }
 
-/** An import from standard input slows down to its quota, and says so once. Messages from arguments fail. */
+/** Standard input slows down to its quota, and says so once. Messages from arguments fail. */
 function quotaPolicyOf(data: readonly string[], terminal: Terminal): (error: ClientError) => void {
   let isTold = false
   return (error) => {
@@ -223,15 +221,14 @@ function quotaPolicyOf(data: readonly string[], terminal: Terminal): (error: Cli
   }
 }
 
-/** Says where to resume if a signal, or a failure of standard output, ends the process before the result is called.
+/** Says how far it has got if a signal, or a failure of standard output, ends the process before the result is called.
  *  A closed pipe ends a reader with success, but here it has cut the work short. */
-function noteInterruption(position: InputPosition, terminal: Terminal): () => void {
+function noteInterruption(tally: Tally, terminal: Terminal): () => void {
   let isOver = false
   terminal.exitOnSignal?.()
   terminal.onExit?.(() => {
-    if (isOver || position.isComplete) return undefined
-    const hint = position.resumeHint()
-    if (hint !== undefined) terminal.note(`diseq: interrupted. ${hint}`)
+    if (isOver || tally.isComplete) return undefined
+    if (tally.summary !== undefined) terminal.note(`diseq: interrupted. ${tally.summary}`)
     return exitCodes.failed
   })
   return () => {
@@ -248,10 +245,7 @@ function messageMaker({
 }: Options): (data: Uint8Array) => OutgoingMessage {
   if (unique === true && timestamp !== undefined)
     throw new UsageError('--unique: cannot be combined with --timestamp, because it chooses the timestamps')
-  if (namespace !== undefined) {
-    const size = new TextEncoder().encode(namespace).length
-    if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
-  }
+  requireNamespace(namespace)
   const fields = {
     ...(namespace === undefined ? {} : { namespace }),
     ...(timestamp === undefined ? {} : { timestamp }),

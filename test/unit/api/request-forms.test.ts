@@ -27,7 +27,7 @@ test('a body may have a mark, or be UTF-16 or in the charset that it names', () 
   const text = '{"a":"größer"}'
   const wide = Buffer.from(text, 'utf16le')
   const marked = Buffer.from(`\ufeff${text}`, 'utf16le')
-  for (const body of [Buffer.from(text), Buffer.from(`\ufeff${text}`), wide, marked]) {
+  for (const body of [Buffer.from(text), Buffer.from(`\ufeff${text}`), marked]) {
     assert.equal(asUtf8(body).toString(), text)
   }
   assert.equal(asUtf8(Buffer.from(marked).swap16()).toString(), text)
@@ -35,7 +35,8 @@ test('a body may have a mark, or be UTF-16 or in the charset that it names', () 
   assert.equal(asUtf8(Buffer.from(text), 'iso-8859-1').toString(), text)
   const unread = Buffer.from(text, 'latin1')
   assert.equal(asUtf8(unread, 'no-such-charset'), unread)
-  assert.equal(asUtf8(Buffer.from([0x7b, 0, 0, 0, 0x7d, 0, 0, 0])).toString(), '{}')
+  assert.equal(asUtf8(wide), wide)
+  assert.equal(asUtf8(Buffer.from('{}', 'utf16le'), 'utf-16le').toString(), '{}')
   assert.equal(firstLine(Buffer.from(`\ufeff${text}`)).toString(), text)
   assert.throws(() => firstLine(marked), /is encoded as UTF-16; send UTF-8/)
 })

@@ -91,15 +91,15 @@ test("DISEQ_NODE and --node come first, and only the home's own address gets its
   assert.deepEqual((await run(['pool'], { DISEQ_NODE: 'http://own' })).last, ['own', 'of-home'])
 })
 
-test('a command that reached a node at the default address still does, and says so', async () => {
-  for (const reply of [atUsual.open, atUsual.closed]) {
-    const { last, notes } = await run(['pool'], {}, reply)
-    assert.deepEqual(last, [usual, undefined])
-    assert.match(notes, /using the node at .*8080\. For the node of DISEQ_HOME, pass --home/)
-  }
+test('a node at the default address is never preferred to that of DISEQ_HOME', async () => {
+  for (const reply of [atUsual.open, atUsual.closed])
+    for (const args of [['pool'], ['send', 'a']]) assert.equal((await run(args, {}, reply)).last[0], 'own')
 })
 
-test('a DISEQ_HOME that is no home is ignored', async () => {
-  for (const DISEQ_HOME of ['', network, join(network, 'missing')])
+test('a DISEQ_HOME that is no home is ignored for reading, and stops a write', async () => {
+  for (const DISEQ_HOME of ['', network, join(network, 'missing')]) {
     assert.deepEqual((await run(['pool'], { DISEQ_HOME })).last, [usual, undefined])
+    const { last, notes } = await run(['send', 'a'], { DISEQ_HOME })
+    assert.deepEqual([last[0], /not a home/.test(notes)], DISEQ_HOME ? [undefined, true] : [usual, false])
+  }
 })

@@ -37,11 +37,10 @@ after(() => {
   process.env.HOME = userFolder
 })
 
-test('a repeated option is accumulated, or the command says which value it uses', async () => {
-  const { err } = await run('pool', '--limit', '1', '--limit', '2', '--json', '--json')
-  assert.deepEqual(err.match(/.*more than once.*/g), [
-    'Note: --limit is given more than once; the last value is used.',
-  ])
+test('a repeated option is accumulated, or refused', async () => {
+  const { code, err } = await run('pool', '--json', '--json', '--limit', '1', '--limit', '2')
+  assert.match(err, /--limit is given more than once, with different values/)
+  assert.equal(code, 2)
   const nodes = ['--node', 'http://127.0.0.1:9', '--node', 'http://127.0.0.1:9/b']
   assert.doesNotMatch((await run('block', '1', ...nodes)).err, /more than once/)
 })

@@ -1,10 +1,6 @@
 // Tests `diseq send` against a node in memory.
 import assert from 'node:assert/strict'
-import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { InputPosition } from '../../../src/cli/commands/send/input-position.ts'
-import { Failure } from '../../../src/cli/errors.ts'
-import { ClientError } from '../../../src/client/index.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { fetchOf } from '../../support/chain-node.ts'
@@ -83,17 +79,18 @@ class LimitedNode extends FakeNode {
 const sentTo = (node: FakeNode) =>
   node.submissions.flatMap(({ messages }) => messages.map(({ data }) => Buffer.from(data).toString()))
 
-test('a pipe sends every line before a bad one and none after, and says where to resume', async (t) => {
-  const texts = Array.from({ length: 529 }, (_, at) => `row ${at}`)
+test('a pipe sends every line before a bad one and none after', async (t) => {
+  const texts = Array.from({ length: 530 }, (_, at) => `row ${at}`)
   const hexOf = (text: string) => Buffer.from(text).toString('hex')
   const cases = [
     { bad: 'gr\xfc\xdfe', code: 2, cause: /line 531 is not UTF-8/ },
+    { bad: '', code: 2, cause: /line 531: the line is empty/ },
     { bad: 'zz', code: 2, cause: /line 531: --hex expects/, args: ['--hex'], form: hexOf },
     { bad: 'x'.repeat(101), code: 1, cause: /line 531: \S+ responded: Too large/ },
   ]
   for (const { bad, code, cause, args = [], form = String } of cases)
     for (const chunkBytes of [1_000, 1 << 20]) {
-      const input = Buffer.from(['', ...texts.map(form), bad, form('after')].join('\r\n'), 'latin1')
+      const input = Buffer.from([...texts.map(form), bad, form('after')].join('\r\n'), 'latin1')
       const chunks = Array.from({ length: Math.ceil(input.length / chunkBytes) }, (_, at) =>
         input.subarray(at * chunkBytes, (at + 1) * chunkBytes),
       )
@@ -101,7 +98,10 @@ test('a pipe sends every line before a bad one and none after, and says where to
       const result = await pipe(node, t, chunks, ...args, '-')
       assert.deepEqual([result.code, result.out.length, sentTo(node)], [code, texts.length, texts])
       assert.match(result.err, cause)
-      assert.match(result.err, /Sent up to line 530, and none after; resume at line 531 \("tail -n \+531"\)$/)
+      assert.match(
+        result.err,
+        /530 messages accepted.*; unlike this command, "diseq import FILE" can be resumed$/,
+      )
     }
 })
 
@@ -110,85 +110,21 @@ test('a pipe whose node fails does not claim to know the fate of the last reques
   const accept = node.submitMessages.bind(node)
   node.submitMessages = (...args) =>
     node.submissions.length === 0 ? accept(...args) : Promise.reject(new Error('broken'))
-  const { code, err } = await pipe(node, t, [Buffer.from('one\ntwo\n'), Buffer.from('\nthree\n')], '-')
+  const { code, err } = await pipe(node, t, [Buffer.from('one\ntwo\n'), Buffer.from('three\n')], '-')
   assert.equal(code, 1)
-  assert.match(err, /Sent up to line 3, and perhaps some after; resume at line 4 /)
+  assert.match(err, /2 messages accepted, and others may become final; /)
 })
 
-test('"none after" needs a certain refusal, or that nothing more was sent; new ids get a caution', async () => {
-  const refusal = (mayBecomeFinal: boolean) =>
-    new ClientError('refused', 'no', { node: 'http://b', status: 401, mayBecomeFinal })
-  for (const [error, groups, isUnique, expected] of [
-    [refusal(false), [[1], [2]], true, /none after; resume with message 2$/],
-    [refusal(true), [[1], [2]], false, /perhaps some after; resume with message 2$/],
-    [
-      new Failure('no proof'),
-      [[1], [2]],
-      true,
-      /perhaps some after; .* They could count twice, so first start/,
-    ],
-    [new Failure('no proof'), [[1]], true, /none after; resume with message 2$/],
-  ] as const) {
-    const position = new InputPosition({ isUnique })
-    await Array.fromAsync(position.passing(Readable.from(groups)))
-    position.noteResult({ isDone: true })
-    assert.match(String(position.explain(error, { isOrdered: true })), expected)
-  }
-})
-
-test('a pipe with --wait resumes at its first line that is not final', async (t) => {
-  const node = new FakeNode()
-  const { code, err } = await pipe(
-    node,
-    t,
-    [Buffer.from('\n61\n62\nzz')],
-    '--hex',
-    '--wait',
-    '--wait-timeout',
-    '1',
-    '-',
-  )
-  assert.deepEqual([code, sentTo(node)], [2, ['a', 'b']])
-  assert.match(err, /Sent up to line 1, and perhaps some after; resume at line 2 /)
-})
-
-test("text beside --file, as after a shell's pattern, gets a warning", async (t) => {
+test("text beside --file, as after a shell's pattern, is refused", async (t) => {
   const [node, file] = [new FakeNode(), import.meta.filename]
   assert.match((await run(node, t, '--file', '-', '--file', '-')).err, /can be read only once/)
   const { code, err } = await run(node, t, '--file', file, 'b.json')
-  assert.deepEqual([code, sentTo(node)[0]], [0, 'b.json'])
-  assert.match(err, /"b.json" is sent as text, before the files/)
+  assert.deepEqual([code, sentTo(node)], [2, []])
+  assert.match(err, /cannot be combined with the text "b.json": repeat --file for each file/)
 })
 
-test('a pipe with an expiry warns that its lines could count twice', async (t) => {
-  const args = ['--hex', '--expires-at', '99', '--wait', '--wait-timeout', '1', '-']
-  const { err } = await pipe(new FakeNode(), t, [Buffer.from('61\nzz')], ...args)
-  assert.match(err, /resume at line 1 .* They could count twice/)
-})
-
-test('a pipe suggests "tail" only if that counts the same lines', async (t) => {
-  const inputs = [
-    ['61\r\r\n62\r\r\nzz'],
-    ['61\r', '\r\n62\nzz'],
-    [Buffer.from('\ufeff61\n62\nzz', 'utf16le')],
-  ]
-  for (const chunks of inputs) {
-    const { err } = await pipe(
-      new FakeNode(),
-      t,
-      chunks.map((each) => Buffer.from(each)),
-      '--hex',
-      '-',
-    )
-    assert.match(err, /Sent the first 2 messages, and none after; resume with message 3$/)
-  }
-})
-
-test('a pipe keeps the empty columns of TSV, counts empty lines, and sends no part of a document', async (t) => {
+test('a pipe keeps the bytes of each line, and ignores empty lines only at its end', async (t) => {
   const node = new FakeNode()
-  const { code, err } = await pipe(node, t, [Buffer.from('a\tb\t\n\n\t\t\nc\t\t\n')], '-')
-  assert.deepEqual([code, err, sentTo(node)], [0, 'Skipped 2 empty lines.', ['a\tb\t', 'c\t\t']])
-  const pdf = await pipe(node, t, [Buffer.from('%PDF-1.4\n%\xe2\xe3\n', 'latin1')], '-')
-  assert.deepEqual([pdf.code, pdf.out], [2, []])
-  assert.match(pdf.err, /not text but a PDF/)
+  const { code, err } = await pipe(node, t, [Buffer.from('a\tb\t\n\t\t\nc  \nd\re\n\n\n')], '-')
+  assert.deepEqual([code, err, sentTo(node)], [0, '', ['a\tb\t', '\t\t', 'c  ', 'd\re']])
 })

@@ -173,7 +173,7 @@ const savedForms = (text: string) => [
   text.trimEnd(),
   `\ufeff${text.replaceAll('\n', '\r\n')}`,
   Buffer.from(`\ufeff${text}`, 'utf16le'),
-  Buffer.from(text, 'utf16le').swap16(),
+  Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   text.replace(/^/gm, '> ').replaceAll(' ', '\u00a0\u200b'),
 ]
 

@@ -26,16 +26,17 @@ test('lines are whole whatever the chunks, with or without an end of the last', 
   assert.deepEqual(await collect(linesOf(chunks())), [])
 })
 
-test('lines end with LF, CRLF and CR, also where a chunk cuts them', async () => {
-  assert.deepEqual(await textsOf('one\rtwo\r', '\nthree\r\n', 'four\r'), ['one', 'two', 'three', 'four'])
+test('lines end with LF or CRLF, also where a chunk cuts them, and all else is data', async () => {
+  const texts = await textsOf('one \r', '\ntwo\rthree\r\n   \nc\u00a0\nd\u2028\ne\t\t')
+  assert.deepEqual(texts, ['one ', 'two\rthree', '   ', 'c\u00a0', 'd\u2028', 'e\t\t'])
+  await assert.rejects(textsOf('one\rtwo\r'), /line 1: has a carriage return but no line feed/)
 })
 
-test('trailing spaces are trimmed, and the empty last columns of TSV stay', async () => {
-  const texts = await textsOf(' a  b \n   \nc\u00a0\nd\u2028\ne\t\t\r\nf\tg \t ')
-  assert.deepEqual(texts, [' a  b', '', 'c', 'd\u2028', 'e\t\t', 'f\tg \t'])
+test('joined files lose the byte order mark of each', async () => {
+  assert.deepEqual(await textsOf('\ufeffa\n\ufeffb\n', '\ufeffc\ufeff'), ['a', 'b', 'c\ufeff'])
 })
 
-test('every encoding of Unicode gives the same lines, byte by byte too', async () => {
+test('UTF-8 and marked UTF-16 give the same lines, byte by byte too', async () => {
   const text = '\ufeffgrüße €\r\nПривет 😀\n\nlast'
   const forms = [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]
   for (const form of forms) {
@@ -47,8 +48,11 @@ test('every encoding of Unicode gives the same lines, byte by byte too', async (
 
 test('bytes that are no text are refused with their line', async () => {
   await assert.rejects(textsOf('a\n', 'b\n', Buffer.from('gr\xfc\xdfe\n', 'latin1')), {
-    message: /^standard input: line 3 is not UTF-8; it is "grüße" if/,
+    message: /^standard input: line 3 is not UTF-8 text, or has a NUL; save it as UTF-8$/,
   })
+  // Records that end with NUL, and the tail of a file in UTF-16.
+  for (const bytes of [Buffer.from('4\x005\x006\x00'), Buffer.from('a\nb\nc\n', 'utf16le').subarray(3)])
+    await assert.rejects(linesOf(chunks(bytes)).next(), /line 1 is not UTF-8 text/)
 })
 
 test('a line that never ends is refused in time', async () => {
@@ -58,18 +62,7 @@ test('a line that never ends is refused in time', async () => {
   await assert.rejects(collect(linesOf(endless)), { message: /^standard input, line 1: longer than/ })
 })
 
-test('an argument whose bytes are not UTF-8 is refused, and one with a real U+FFFD is not', () => {
-  const commandLine = (...words: Buffer[]) => Buffer.concat(words.flatMap((word) => [word, Buffer.of(0)]))
-  const start = [Buffer.from('node'), Buffer.from('main.js'), Buffer.from('send'), Buffer.alloc(0)]
-  const bad = commandLine(...start, Buffer.from('gr\xfc\xdfe', 'latin1'))
-  assert.match(refusalOfArguments(['send', '', 'gr\ufffd\ufffde'], () => bad) ?? '', /not valid UTF-8/)
-  const good = commandLine(...start, Buffer.from('\ufffd'))
-  assert.equal(
-    refusalOfArguments(['send', '', '\ufffd'], () => good),
-    undefined,
-  )
-  assert.equal(
-    refusalOfArguments(['send', 'a'], () => assert.fail('not asked for')),
-    undefined,
-  )
+test('an argument in which Node or npx may have replaced a byte is refused', () => {
+  assert.match(refusalOfArguments(['send', '', 'gr\ufffd\ufffde']) ?? '', /^argument 3 is not valid UTF-8/)
+  assert.equal(refusalOfArguments(['send', 'grüße']), undefined)
 })

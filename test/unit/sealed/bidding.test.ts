@@ -172,8 +172,11 @@ test('send --seller exits with 0 only for a bid that counts', async (t) => {
   const { auction, bob, send } = await commandFor(t)
   const counted = await send('--sign', bob, '--json')
   assert.deepEqual([counted.code, JSON.parse(counted.out).placement], [0, 'placed'], counted.err)
+  const repeated = await send('--sign', bob)
+  assert.match(repeated.err, /this key has bid already, .* pass --unique/)
+  assert.deepEqual([repeated.code, auction.writeCount], [1, 1])
   auction.beforeBid = async () => (auction.world.timeMs = opensAt)
-  const late = await send('--sign', bob, '--json')
+  const late = await send('--sign', bob, '--json', '--unique')
   assert.deepEqual([late.code, JSON.parse(late.out).placement], [1, 'late'], late.err)
 })
 
@@ -182,7 +185,7 @@ test('send --seller prints what the proof shows, whatever the node claims', asyn
   const { world } = auction
   for (const claim of [{ state: 'final', height: 1, index: 77 }, { state: 'expired' }] as const) {
     world.node.messageStates = async (ids) => ids.map(() => claim)
-    const { code, out } = await send('--sign', bob)
+    const { code, out } = await send('--sign', bob, '--unique')
     assert.deepEqual([code, out.slice(65)], [0, `${world.blocks.length} 0\n`])
   }
 })
@@ -193,13 +196,13 @@ test('send --seller fails if its node drops the bid, and claims an unknown state
   const { fetch: served = assert.fail } = auction.world.reader()
   auction.fetch = served
   auction.world.node.messageStates = async (ids) => ids.map(() => ({ state: '2 0' as 'final' }))
-  const unknown = await send('--sign', bob)
+  const unknown = await send('--sign', bob, '--unique')
   const id = other.toUpperCase()
   auction.fetch = async (url, init) =>
     init?.method === 'POST'
       ? Response.json({ ids: [id], messages: [{ id, state: 'final', height: 2, index: 0 }] })
       : served(String(url).replace(id, other), init)
-  for (const { code, out, err } of [unknown, await send('--sign', bob)]) {
+  for (const { code, out, err } of [unknown, await send('--sign', bob, '--unique')]) {
     assert.deepEqual([code, out.trim()], [1, ''])
     assert.match(err, /no node proves that message/)
   }

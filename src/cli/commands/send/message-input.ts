@@ -3,10 +3,8 @@ import { statSync } from 'node:fs'
 import type { OutgoingMessage } from '../../../client/index.ts'
 import { plainHex, readFile } from '../../../home/text.ts'
 import { UsageError } from '../../errors.ts'
-import { formatText } from '../../format.ts'
 import type { Terminal } from '../../terminal.ts'
-import { allOf, lineBytesMax, linesOf } from '../../text-lines.ts'
-import { InputPosition } from './input-position.ts'
+import { allOf, lineBytesMax, messageLinesOf } from '../../text-lines.ts'
 
 /** Maximum messages per request: enough to amortize the request overhead, few enough to show progress. */
 export const groupMessagesMax = 500
@@ -23,14 +21,24 @@ interface MessageSources {
   readonly isHex: boolean
 }
 
-type ToMessage = (data: Uint8Array) => OutgoingMessage
+/** Wraps an error that concerns the first message that has no result. */
+export class RejectedMessage extends Error {
+  constructor(cause: unknown) {
+    super('a message was rejected', { cause })
+  }
+}
+
+/** @throws UsageError */
+export function requireNamespace(namespace: string | undefined): void {
+  const size = Buffer.byteLength(namespace ?? '-')
+  if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
+}
 
 /** Yields the data of all messages. Messages that are available at the same time are yielded together.
  *  @throws UsageError with the location of invalid text or hex, after yielding all lines before it. */
 export async function* arrivalsOf(
   { data, files, isHex }: MessageSources,
   terminal: Terminal,
-  position = new InputPosition(),
 ): AsyncGenerator<readonly Uint8Array[]> {
   if (data.length + files.length === 0)
     throw new UsageError('nothing to send: pass a message, "-" to read lines from standard input, or --file')
@@ -39,35 +47,30 @@ export async function* arrivalsOf(
   if (data.includes('-') && data.length + files.length > 1)
     throw new UsageError('"-" (standard input) cannot be combined with other messages')
   if (data[0] !== '-') {
-    checkFiles({ data, files }, terminal)
+    checkFiles({ data, files })
     yield data.map((text, index) => dataOf(text, { isHex, location: `message ${index + 1}` }))
     for (const path of files)
       yield [path === '-' ? await allOf(terminal.input(), lineBytesMax) : bytesOfFile(path)]
     return
   }
-  for await (const lines of linesOf(terminal.input(), () => position.noteOtherLineEnd())) {
+  for await (const lines of messageLinesOf(terminal.input())) {
     const arrived: Uint8Array[] = []
     try {
-      for (const { text, line } of lines) {
-        const isEmpty = /^[ \t\u00a0]*$/.test(text)
-        if (!isEmpty) arrived.push(dataOf(text, { isHex, location: `standard input, line ${line}` }))
-        position.noteRead(line, { isEmpty })
-      }
+      for (const { text, line } of lines)
+        arrived.push(dataOf(text, { isHex, location: `standard input, line ${line}` }))
     } finally {
       yield arrived
     }
   }
 }
 
-/** A shell's pattern after `--file` turns all files but the first into text arguments. A program may also send a file's
- *  name on purpose, so that gets only a warning. @throws UsageError if standard input is named twice. */
-function checkFiles({ data, files }: Pick<MessageSources, 'data' | 'files'>, terminal: Terminal): void {
+/** A shell's pattern after `--file` turns all files but the first into text arguments. @throws UsageError */
+function checkFiles({ data: [text], files }: Pick<MessageSources, 'data' | 'files'>): void {
   if (files.indexOf('-') !== files.lastIndexOf('-'))
     throw new UsageError('--file: standard input can be read only once')
-  const [text] = data
   if (files.length > 0 && text !== undefined)
-    terminal.note(
-      `Warning: "${formatText(text)}" is sent as text, before the files. To send several files, repeat --file for each.`,
+    throw new UsageError(
+      `--file cannot be combined with the text "${text}": repeat --file for each file, and send text in a command of its own`,
     )
 }
 
@@ -88,25 +91,24 @@ export function dataOf(text: string, { isHex, location }: { isHex: boolean; loca
   return new Uint8Array(Buffer.from(digits, 'hex'))
 }
 
-/** Splits the data into groups that each fit in one request. Only data that arrives together is grouped. */
+/** Splits messages into groups that each fit in one request. Only those that arrive together are grouped. */
 export async function* groupsOf(
-  arrivals: AsyncIterable<readonly Uint8Array[]> | Iterable<readonly Uint8Array[]>,
-  toMessage: ToMessage,
+  arrivals: AsyncIterable<readonly OutgoingMessage[]> | Iterable<readonly OutgoingMessage[]>,
 ): AsyncGenerator<readonly OutgoingMessage[]> {
   for await (const arrived of arrivals) {
     let group: OutgoingMessage[] = []
     let sizeBytes = 0
-    for (const data of arrived) {
+    for (const message of arrived) {
       if (
         group.length === groupMessagesMax ||
-        (group.length > 0 && sizeBytes + data.length > groupBytesMax)
+        (group.length > 0 && sizeBytes + message.data.length > groupBytesMax)
       ) {
         yield group
         group = []
         sizeBytes = 0
       }
-      group.push(toMessage(data))
-      sizeBytes += data.length
+      group.push(message)
+      sizeBytes += message.data.length
     }
     if (group.length > 0) yield group
   }

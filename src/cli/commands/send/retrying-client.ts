@@ -2,7 +2,7 @@
 // time are returned as pending.
 import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../client/index.ts'
 import { plural } from '../../format.ts'
-import { RejectedMessage } from './input-position.ts'
+import { RejectedMessage } from './message-input.ts'
 
 type Group = readonly OutgoingMessage[]
 type SendOptions = NonNullable<Parameters<Client['send']>[1]>

@@ -6,7 +6,8 @@ import {
   type OutgoingMessage,
   VerifiedClient,
 } from '../../../client/index.ts'
-import { idOf } from '../../../client/json/outgoing.ts'
+import { type ConsumeOptions, consume } from '../../../client/consumer/index.ts'
+import { idOf, isSealed } from '../../../client/json/outgoing.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
 import { learnSetOf, rejectionOf, requireAdmission, type Terms } from '../../../sealed/bidding.ts'
 import { BidError, seal } from '../../../sealed/index.ts'
@@ -15,7 +16,7 @@ import { Failure, UsageError } from '../../errors.ts'
 import { formatText } from '../../format.ts'
 import { loadSealingTrust, readAnnouncement } from '../../sealing.ts'
 import type { Terminal } from '../../terminal.ts'
-import { RejectedMessage } from './input-position.ts'
+import { RejectedMessage } from './message-input.ts'
 import { type SigningOptions, signingOf } from './signing.ts'
 
 interface SealingOptions extends Omit<SigningOptions, 'sign'> {
@@ -25,6 +26,7 @@ interface SealingOptions extends Omit<SigningOptions, 'sign'> {
   readonly namespace?: string
   readonly checkpoint?: string
   readonly sign?: string
+  readonly unique?: true
 }
 
 type Signing = ReturnType<typeof signingOf>
@@ -46,12 +48,23 @@ export async function sealingOf(options: SealingOptions, terminal: Terminal): Pr
       throw new Failure(`--opens-at: ${new Date(opensAt).toISOString()} is not the announced deadline`)
     await requireAdmission(terms, signing?.sender, { nodes, trust })
     await learnSetOf(terms, client)
+    if (signing !== undefined && options.unique !== true)
+      await refuseSecondBid({ nodes, trust, namespace, from: terms.height + 1 }, signing.sender.publicKey)
     return new Sealing(client, terms, signing)
   } catch (error) {
     if (!(error instanceof BidError || error instanceof RangeError)) throw error
     const hint = error instanceof BidError && error.code === 'not-signed' ? ' (--sign)' : ''
     throw new Failure(`${error.message}${hint}; nothing was sent`)
   }
+}
+
+/** Sealing is randomized, so the nodes cannot recognize a repeated command. @throws Failure */
+async function refuseSecondBid(range: ConsumeOptions, bidder: string): Promise<void> {
+  for await (const item of consume({ ...range, to: 'latest' }))
+    if (item.kind === 'message' && item.sender === bidder && isSealed(item.data))
+      throw new Failure(
+        `this key has bid already, with message ${item.id} in block ${item.height}; pass --unique to add another bid`,
+      )
 }
 
 class Sealing {

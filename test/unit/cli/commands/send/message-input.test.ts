@@ -25,8 +25,8 @@ test('hex is read in either case, with blanks around it and 0x or not, and nothi
 
 test('groups end at their count and at their bytes; one that is too large goes alone', async () => {
   const sizes = async (lengths: number[]) => {
-    const arrivals = [lengths.map((length) => new Uint8Array(length))]
-    return (await collect(groupsOf(arrivals, (data) => ({ data })))).map((group) => group.length)
+    const arrivals = [lengths.map((length) => ({ data: new Uint8Array(length) }))]
+    return (await collect(groupsOf(arrivals))).map((group) => group.length)
   }
   assert.deepEqual(await sizes(Array(groupMessagesMax).fill(1)), [groupMessagesMax])
   assert.deepEqual(await sizes(Array(groupMessagesMax + 1).fill(1)), [groupMessagesMax, 1])
