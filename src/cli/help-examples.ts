@@ -9,7 +9,11 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   diseq: ['diseq devnet', send, 'diseq help send'],
   'diseq devnet': ['diseq devnet --validators 4 --output .diseq'],
   'diseq testnet': ['diseq testnet --output network --validators 4'],
-  'diseq send': [send, 'diseq send --namespace orders - < orders.txt'],
+  'diseq send': [send, "echo 'order 18' | diseq send --namespace orders -"],
+  'diseq import': [
+    'diseq import orders.csv --namespace orders',
+    'diseq import orders.jsonl --namespace orders --sign anna.key --genesis genesis.json',
+  ],
   'diseq sender-key': ['diseq sender-key anna.key'],
   'diseq follow': [
     'diseq follow --namespace orders --from 1',

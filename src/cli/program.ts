@@ -31,6 +31,7 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
   },
   'Send and read messages:': {
     send: async () => (await import('./commands/send.ts')).addSendCommand,
+    import: async () => (await import('./commands/import.ts')).addImportCommand,
     'sender-key': async () => (await import('./commands/sender-key.ts')).addSenderKeyCommand,
     follow: async () => (await import('./commands/follow.ts')).addFollowCommand,
     message: async () => (await import('./commands/message.ts')).addMessageCommand,
@@ -139,7 +140,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     if (['follow', 'devnet', 'simulate'].includes(command.name())) terminal.endWithReader?.()
     else if (command.name() !== 'send') terminal.outliveReader?.()
     for (const flag of (command as TerminalCommand).overridden)
-      terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
+      throw new UsageError(`${flag} is given more than once, with different values; keep only one`)
     const named: unknown = command.getOptionValue('home')
     if (typeof named === 'string' && command.name() !== 'restore') refuseBackup(named)
     // A pod's init container waits for the restore, and the service's commands check for themselves.
@@ -150,12 +151,12 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string' && needsAccount(command))
       (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
-    const addTokenOfHome =
+    const finishHome =
       home === undefined && terminal.env.DISEQ_HOME && hasDefaultNode(command)
-        ? await (await import('./home-variable.ts')).useHomeVariable(command, terminal)
+        ? (await import('./home-variable.ts')).useHomeVariable(command, terminal.env)
         : undefined
     await loadCredentials(command, terminal, () => defaultNode(terminal.env))
-    addTokenOfHome?.()
+    await finishHome?.()
   })
   const all = Object.entries(commands).flatMap(([heading, group]) =>
     Object.entries(group).map(([name, load]) => ({ heading, name, load })),

@@ -146,8 +146,8 @@ test('wrong calls exit 2 with one line that says what to do', async () => {
   await assertWrongUsage(['check', '--home', join(scratch, 'none')], /not a node's home/)
   await assertWrongUsage(['send', 'a', '-'], /"-" \(standard input\) cannot be combined with/)
   await assertWrongUsage(['send', '--hex', 'abc'], /message 1: --hex expects pairs of hex digits/)
-  await assertWrongUsage(['send', '--hex', '-'], /standard input, line 2: --hex expects pairs of hex/, {
-    input: '0x\nxy\n',
+  await assertWrongUsage(['send', '--hex', '-'], /standard input, line 1: --hex expects pairs of hex/, {
+    input: 'xy\n',
   })
   await assertWrongUsage(['send', '-'], /no messages on standard input/, { input: '\n\n' })
   await assertWrongUsage(['send'], /^diseq: nothing to send: pass a message/)

@@ -1,0 +1,161 @@
+// An import's access to the nodes, none of which it trusts.
+import { searchBlocks } from '../../../client/consumer/delivery.ts'
+import { anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
+import { consume } from '../../../client/consumer/index.ts'
+import { worstOf } from '../../../client/core/errors.ts'
+import { type CallContext, callContextOf } from '../../../client/core/options.ts'
+import { requestJson } from '../../../client/core/requests.ts'
+import { retryDuringRestart } from '../../../client/core/retries.ts'
+import { askAll } from '../../../client/core/survey.ts'
+import {
+  Client,
+  ClientError,
+  isPruned,
+  type MessageSender,
+  type MessageState,
+  type OutgoingMessage,
+  signMessage,
+  VerifiedClient,
+} from '../../../client/index.ts'
+import { idOf } from '../../../client/json/outgoing.ts'
+import { sizeInBatch } from '../../../codec/index.ts'
+import { senderTrustOf } from '../../../home/senders.ts'
+import type { Trust } from '../../../proofs/index.ts'
+import type { Message } from '../../../types/index.ts'
+import { Failure } from '../../errors.ts'
+import { groupsOf } from '../send/message-input.ts'
+import type { Chain, Position } from './ports.ts'
+import type { Anchor } from './state.ts'
+
+interface Options {
+  readonly nodes: readonly string[]
+  readonly trust: Trust
+  readonly namespace: string | undefined
+  readonly sender: MessageSender | undefined
+  readonly onOverQuota: (error: ClientError) => void
+}
+
+export class Nodes implements Chain {
+  readonly #options: Options
+  readonly #context: CallContext
+  readonly #verified: VerifiedClient
+  readonly #client: Client
+  #since = Infinity
+
+  constructor(options: Options) {
+    const reach = { nodes: options.nodes, trust: options.trust }
+    this.#options = options
+    this.#context = callContextOf(reach)
+    this.#verified = new VerifiedClient({ ...reach, withSets: false })
+    this.#client = new Client({ ...reach, fetch: (url, init) => fetch(this.#withSince(url), init) })
+  }
+
+  async messageOf(text: string, timestamp: number, expiresAt: number | undefined): Promise<OutgoingMessage> {
+    const { namespace, sender, trust } = this.#options
+    const message = { data: Buffer.from(text), timestamp, ...(namespace === undefined ? {} : { namespace }) }
+    if (sender === undefined || expiresAt === undefined) return message
+    return signMessage({
+      trust: senderTrustOf(trust.genesis.hash),
+      sender,
+      message: { ...message, expiresAt },
+    })
+  }
+
+  /** By how many bytes a message exceeds the limit of the latest block that has been read. */
+  excessBytesOf(message: OutgoingMessage): number {
+    const set = this.#verified.trust.sets.at(-1)?.set
+    const stored = { ...message, ...(set?.eraBlocks ? { lastHeight: 1 } : {}) } as Message
+    return sizeInBatch(stored) - (set?.limits.maxMessageBytes ?? Infinity)
+  }
+
+  async latest(known: Anchor): Promise<Anchor> {
+    const latest = await this.blockAt(await this.#heightFrom(known.height))
+    await this.requireBlock(known)
+    return latest
+  }
+
+  async blockAt(height: number): Promise<Anchor> {
+    if (height === 0) return { height, id: this.#options.trust.genesis.hash }
+    const read = () =>
+      retryDuringRestart(this.#context, () => this.#verified.headers({ from: height, to: height }))
+    const header = ((await read()) ?? (await this.#heightFrom(height).then(read)))?.headers[0]
+    if (header === undefined) throw new Failure(`no node proves block ${height}`)
+    return { height, id: header.id }
+  }
+
+  async requireBlock({ height, id }: Anchor): Promise<void> {
+    // A pruned block has nothing to compare. Rows after it are protected by `since`.
+    const found = await this.blockAt(height).catch((error: unknown) =>
+      error instanceof ClientError && isPruned(error) ? { id } : Promise.reject(error),
+    )
+    if (found.id !== id)
+      throw new Failure(
+        `cannot tell which rows are final, because the chain was rolled back: its block ${height} has changed; find the last row with "diseq follow", and import the later ones from a file of their own`,
+      )
+  }
+
+  async *send(messages: readonly OutgoingMessage[], since: number): AsyncGenerator<readonly Position[]> {
+    this.#since = since
+    const options = { isFinalAwaited: true, onOverQuota: this.#options.onOverQuota }
+    try {
+      for await (const states of this.#client.sendMany(groupsOf([messages]), options))
+        yield states.map(positionOf)
+    } catch (error) {
+      throw error instanceof ClientError && isPruned(error) ? prunedFailure(since) : error
+    }
+  }
+
+  async search(
+    messages: readonly OutgoingMessage[],
+    range: { readonly from: number; readonly to: number },
+  ): Promise<readonly (Position | undefined)[]> {
+    const { nodes, namespace = '' } = this.#options
+    const ids = messages.map((message) => idOf(message) as string)
+    const items = consume({ nodes, trust: this.#verified.trust, namespace, ...range })
+    const found = await searchBlocks(items, new Set(ids), range.to)
+    if (found === 'pruned') throw prunedFailure(range.from)
+    if (found === undefined) throw new Failure(`no node has the blocks up to ${range.to}`)
+    return ids.map((id) => found.get(id))
+  }
+
+  /** Whether any node says that it has one of up to 10,000 messages. */
+  async knowsAny(messages: readonly OutgoingMessage[]): Promise<boolean> {
+    const request = { path: '/v1/messages/states', json: JSON.stringify({ ids: messages.map(idOf) }) }
+    const { answers, errors } = await askAll(this.#context, (node) => requestJson(node, request))
+    if (answers.length === 0) throw worstOf(errors)
+    return answers.some(({ body }) =>
+      (body as { messages?: MessageState[] } | null)?.messages?.some(
+        ({ state }) => state === 'final' || state === 'pending',
+      ),
+    )
+  }
+
+  /** The latest proven height. It waits for nodes that are below `height`. */
+  async #heightFrom(height: number): Promise<number> {
+    const known = { height, source: 'the import' }
+    const ask = () => provenLatest(this.#context, anchorOf(this.#verified.trust), known)
+    return (await retryDuringRestart(this.#context, ask)).height
+  }
+
+  /** The client dates a write by its own first attempt, but an earlier run may have made one (protocol CL8). */
+  #withSince(given: Parameters<typeof fetch>[0]): string {
+    const url = new URL(String(given))
+    if (!url.pathname.endsWith('/v1/messages')) return String(given)
+    url.searchParams.set(
+      'since',
+      String(Math.min(this.#since, Number(url.searchParams.get('since') ?? Infinity))),
+    )
+    return url.href
+  }
+}
+
+function positionOf({ id, state, height, index, reason }: MessageState): Position {
+  if (height !== undefined && index !== undefined) return { height, index }
+  throw new Failure(`message ${id} is ${state}${reason === undefined ? '' : `: ${reason}`}`)
+}
+
+function prunedFailure(from: number): Failure {
+  return new Failure(
+    `cannot tell which rows are final, because the nodes have pruned blocks from ${from} on; add an archive node with --node`,
+  )
+}

@@ -1,0 +1,26 @@
+// What an import needs from a network. Every result is proven.
+import type { OutgoingMessage } from '../../../client/index.ts'
+import type { Anchor } from './state.ts'
+
+export interface Position {
+  readonly height: number
+  readonly index: number
+}
+
+export interface Chain {
+  /** The same arguments always give the same message. It is signed if it has an expiry. */
+  messageOf(text: string, timestamp: number, expiresAt: number | undefined): Promise<OutgoingMessage>
+  /** The latest block. @throws as `requireBlock` for `known`. */
+  latest(known: Anchor): Promise<Anchor>
+  blockAt(height: number): Promise<Anchor>
+  /** @throws if no node has reached this block, or the chain has another in its place. */
+  requireBlock(anchor: Anchor): Promise<void>
+  /** Sends messages in order, and yields the positions of all of them, or throws. A message that is final already, in
+   *  a block from `since` on, keeps its position. */
+  send(messages: readonly OutgoingMessage[], since: number): AsyncIterable<readonly Position[]>
+  /** Each message's position in these blocks, or undefined if none of them has it. @throws if that cannot be told. */
+  search(
+    messages: readonly OutgoingMessage[],
+    range: { readonly from: number; readonly to: number },
+  ): Promise<readonly (Position | undefined)[]>
+}

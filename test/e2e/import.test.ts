@@ -1,0 +1,222 @@
+// `diseq import` with a real node, behind a proxy that loses requests and falsifies responses.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { appendFileSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { pipeline } from 'node:stream'
+import { type TestContext, test } from 'node:test'
+import { type State, StateFile } from '../../src/cli/commands/import/state.ts'
+import { timestampOf } from '../../src/cli/commands/import/transfer.ts'
+import { signMessage } from '../../src/client/index.ts'
+import { decodeEnvelope } from '../../src/codec/index.ts'
+import { homePaths } from '../../src/home/home-paths.ts'
+import { readSenderKey, senderTrustOf } from '../../src/home/senders.ts'
+import type { Hash } from '../../src/types/index.ts'
+import { commandFile } from '../support/command.ts'
+import { aLocalNetwork } from '../support/local-network.ts'
+import { diseq, Operators } from '../support/operators.ts'
+import { defer } from '../support/scope.ts'
+import { spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
+
+/** Returns true if it has taken the request, which then does not reach the node. */
+type Intercept = (incoming: IncomingMessage, response: ServerResponse) => boolean
+
+async function aProxy(t: TestContext, node: string, intercept: Intercept): Promise<string> {
+  const server = createServer((incoming, response) => {
+    if (intercept(incoming, response)) return
+    const { method, url, headers } = incoming
+    const onward = request(`${node}${url}`, { method, headers }, (reply) =>
+      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined),
+    )
+    pipeline(
+      incoming,
+      onward.on('error', () => response.destroy()),
+      () => undefined,
+    )
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  defer(t, () => server.close().closeAllConnections())
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+const isWrite = ({ method, url = '' }: IncomingMessage) =>
+  method === 'POST' && /^\/v1\/messages(\?|$)/.test(url)
+
+function refuse(response: ServerResponse, status: number, code: string): true {
+  response.writeHead(status, { 'content-type': 'application/problem+json' })
+  response.end(JSON.stringify({ status, code, title: code, detail: code }))
+  return true
+}
+
+async function editState(path: string, edit: (state: State) => State): Promise<State> {
+  const file = await StateFile.open(`${path}.diseq-import`)
+  const state = edit(file.read() as State)
+  file.write(state)
+  await file.close()
+  return state
+}
+
+test('diseq import', async (t) => {
+  const { addresses, testnet, client, finalize } = await aLocalNetwork(t, { validators: 1 })
+  const [node = '', home = ''] = [addresses[0], testnet.nodes[0]?.home]
+  const files = new Operators(t)
+  const key = files.path('anna.key')
+  await diseq(['sender-key', key])
+  const signed = ['--sign', key, '--genesis', homePaths(home).genesis]
+  const argsOf = (path: string, namespace: string, url = node) => [
+    'import',
+    path,
+    '--namespace',
+    namespace,
+    '--node',
+    url,
+  ]
+  const run = (path: string, namespace: string, ...flags: string[]) =>
+    diseq([...argsOf(path, namespace), ...flags])
+  const textsIn = async (namespace: string) =>
+    (await Array.fromAsync(client.read(namespace))).map(({ data }) =>
+      Buffer.from(decodeEnvelope(data)?.content ?? data).toString(),
+    )
+  const assertFails = async (running: ReturnType<typeof diseq>, code: number, cause: RegExp) => {
+    const result = await running
+    assert.match(result.err, cause)
+    assert.equal(result.code, code)
+  }
+
+  for (const [name, flags] of Object.entries({ plain: [], signed })) {
+    await t.test(`sends equal and appended rows once, and refuses changed ones: ${name}`, async () => {
+      const path = files.file(`${name}.csv`, 'sku;n\r\nA;1\r\nA;1\r\nB;2')
+      const rows = ['{"sku":"A","n":"1"}', '{"sku":"A","n":"1"}', '{"sku":"B","n":"2"}']
+      const first = await run(path, name, ...flags)
+      assert.match(first.out, /^3 rows final, 3 of them new, up to block \d+\.$/m, first.err)
+      assert.equal(JSON.parse((await run(path, name, ...flags, '--json')).out).newRows, 0)
+      appendFileSync(path, '5')
+      await assertFails(
+        run(path, name, ...flags),
+        2,
+        /its first 3 rows were sent, and are no longer the same/,
+      )
+      writeFileSync(path, 'sku,n\nA,1\n')
+      await assertFails(run(path, name, ...flags), 2, /no longer the same/)
+      writeFileSync(path, 'sku,n\nA,1\nA,1\nB,2\nA,1\n')
+      assert.match((await run(path, name, ...flags)).out, /^4 rows final, 1 of them new/)
+      assert.deepEqual(await textsIn(name), [...rows, rows[0]])
+    })
+
+    await t.test(`refuses a copy, other options and a lost or damaged state: ${name}`, async () => {
+      const [path, copy] = [files.path(`${name}.csv`), files.path(`${name}-copy.csv`)]
+      const state = `${path}.diseq-import`
+      await assertFails(run(path, 'other', ...flags), 2, /records an import to the namespace/)
+      await assertFails(run(path, name, ...(name === 'plain' ? signed : [])), 2, /without --sign|signed by/)
+      copyFileSync(path, copy)
+      await assertFails(run(copy, name, ...flags), 1, /begins with the rows of an earlier import/)
+      assert.match((await run(copy, name, ...flags, '--state', state)).out, /0 of them new/)
+      writeFileSync(state, readFileSync(state, 'utf8').replace('"rows": 4', '"rows": 3'))
+      await assertFails(run(path, name, ...flags), 2, /is damaged/)
+      rmSync(state)
+      await assertFails(run(path, name, ...flags), 1, /an earlier import/)
+      assert.equal((await textsIn(name)).length, 4)
+      for (const _ of [1, 2]) assert.equal((await run(copy, name, ...flags, '--again')).code, 0)
+      assert.equal((await textsIn(name)).length, 8)
+    })
+  }
+
+  await t.test('sends nothing of a file whose last row is bad', async () => {
+    const good = '{"a":1}\n'.repeat(6_000)
+    const cases = [
+      ['"M\xfcller"', /line 6001 is not UTF-8/],
+      ['{"a":', /line 6001: expected one JSON value/],
+      [
+        `"${'x'.repeat(256 * 1024)}"`,
+        /line 6001: the row is too large for a message on this chain, by 15 bytes/,
+      ],
+    ] as const
+    const path = files.path('bad.jsonl')
+    for (const [last, cause] of cases) {
+      writeFileSync(path, good + last, 'latin1')
+      await assertFails(run(path, 'bad'), 2, cause)
+    }
+    assert.deepEqual([await textsIn('bad'), existsSync(`${path}.diseq-import`)], [[], false])
+  })
+
+  await t.test("uses a home's node and genesis file, and needs no namespace unless it signs", async () => {
+    const path = files.file('home.txt', 'one\n')
+    await assertFails(diseq(['import', path, '--home', home, '--sign', key]), 2, /requires --namespace/)
+    assert.match((await diseq(['import', path], { env: { DISEQ_HOME: home } })).out, /^1 row final/)
+  })
+
+  await t.test('continues after Ctrl-C and kill -9, and admits one import at a time', async (t) => {
+    const lines = Array.from({ length: 5_200 }, (_, at) => `row ${at >> 1}`)
+    const path = files.file('killed.txt', lines.join('\n'))
+    let [writesLeft, isHeld] = [0, false]
+    const url = await aProxy(t, node, (incoming) => {
+      if (isWrite(incoming)) isHeld = writesLeft-- <= 0
+      return isWrite(incoming) && isHeld
+    })
+    for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+      ;[writesLeft, isHeld] = [signal === 'SIGINT' ? 1 : 0, false]
+      const child = spawn(t, process.execPath, [commandFile, ...argsOf(path, 'killed', url), ...signed])
+      await waitFor('a write is lost', () => isHeld || assert(child.isRunning, child.output))
+      await assertFails(run(path, 'killed', ...signed), 1, /in use by another import/)
+      assert.equal(await child.stop(signal), signal === 'SIGINT' ? 130 : signal)
+      if (signal === 'SIGINT') assert.match(child.err, /interrupted; .* Run the same command again/)
+    }
+    assert.equal((await run(path, 'killed', ...signed)).code, 0)
+    assert.deepEqual(await textsIn('killed'), lines)
+  })
+
+  await t.test(
+    'signs again only the rows that have expired, and stops if their blocks are pruned',
+    async (t) => {
+      const path = files.file('expired.txt', 'a\na\na\nb\n')
+      let isPruned = false
+      const url = await aProxy(t, node, (incoming, response) => {
+        if (isWrite(incoming)) return refuse(response, 400, 'expired')
+        return isPruned && /namespace|span/.test(incoming.url ?? '') && refuse(response, 410, 'pruned')
+      })
+      const throughProxy = () => diseq([...argsOf(path, 'expired', url), ...signed])
+      await assertFails(throughProxy(), 1, /safe to run the same command again/)
+      // No node has seen the batch, so it can get an expiry that is two blocks away instead of thousands.
+      const expiresAt = (await client.status()).finalHeight + 2
+      const { nonce, genesisHash } = await editState(path, (state) => ({
+        ...state,
+        sent: { ...(state.sent ?? state.final), expiresAt },
+      }))
+      const signing = { trust: senderTrustOf(genesisHash as Hash), sender: readSenderKey(key) }
+      const row = { namespace: 'expired', data: Buffer.from('a'), expiresAt }
+      const firstTwo = [0, 1].map((at) =>
+        signMessage({ ...signing, message: { ...row, timestamp: timestampOf(nonce, at) } }),
+      )
+      await client.send(await Promise.all(firstTwo), { isFinalAwaited: true })
+      await finalize('the last block of the signatures')
+      isPruned = true
+      await assertFails(throughProxy(), 1, /cannot tell which rows are final, because the nodes have pruned/)
+      const { code, err } = await run(path, 'expired', ...signed)
+      assert.deepEqual([code, err], [0, 'Signing 2 rows again, after proof that they expired.'])
+      assert.deepEqual(await textsIn('expired'), ['a', 'a', 'a', 'b'])
+    },
+  )
+
+  await t.test('tells a pruning node how old its rows may be', async (t) => {
+    const path = files.file('old.txt', 'a\n')
+    const sinces: (string | null)[] = []
+    const url = await aProxy(t, node, (incoming, response) => {
+      if (isWrite(incoming)) sinces.push(new URL(incoming.url ?? '', node).searchParams.get('since'))
+      return isWrite(incoming) && refuse(response, 400, 'invalid')
+    })
+    const { finalHeight } = await client.status()
+    for (const text of ['later', 'still later']) {
+      assert.equal((await diseq(argsOf(path, 'old', url))).code, 1)
+      await finalize(text)
+    }
+    assert.deepEqual(sinces, [`${finalHeight + 1}`, `${finalHeight + 1}`])
+  })
+
+  await t.test('stops if the block of its last row has changed', async () => {
+    const path = files.path('killed.txt')
+    await editState(path, (state) => ({ ...state, anchor: { ...state.anchor, id: 'ab'.repeat(32) } }))
+    await assertFails(run(path, 'killed', ...signed), 1, /the chain was rolled back/)
+  })
+})
