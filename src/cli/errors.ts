@@ -100,6 +100,7 @@ function hintFor(error: ClientError): string {
         ? ' (set DISEQ_TOKEN or --token-file, or put USER:PASSWORD@ in the URL; to read on the server itself, pass --home)'
         : ''
     case 'aborted':
+    case 'duplicate':
     case 'timeout':
     case 'failed':
       return ''

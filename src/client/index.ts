@@ -19,7 +19,7 @@ export {
 } from './client.ts'
 export type { NodeAddress } from './core/credentials.ts'
 export type { Cancellable } from './core/retries.ts'
-export type { WaitOptions } from './writing/finality.ts'
+export type { WaitOptions } from './writing/wait.ts'
 export type { TokenSource } from './core/rotating-token.ts'
 export { ClientError, type ClientErrorCode, isDenied, isPruned } from './core/errors.ts'
 export type { Answer } from './verifying/fetch-proof.ts'

@@ -17,8 +17,7 @@ import { only, warnOfUnknown } from './core/option-names.ts'
 import { clientOptionNames, type ClientOptions } from './core/options.ts'
 import type { Cancellable } from './core/retries.ts'
 import type { MessageState } from './json/replies.ts'
-import type { SendOptions } from './writing/send-many.ts'
-import { listOf } from './writing/submission.ts'
+import { listOf, type SendOptions } from './writing/options.ts'
 import { VerifiedClient } from './verified.ts'
 
 export interface SequencerOptions extends ClientOptions {
@@ -55,8 +54,8 @@ export class NamespaceSequencer {
   }
 
   /** Resolves when the transactions are on a node's disk; they become final in call order. With `isFinalAwaited` it
-   *  waits for finality, and resends them if the node drops them. Identical transactions with the same timestamp share
-   *  an id and are sequenced once; `send` reports which they are.
+   *  waits for finality. Identical transactions with the same timestamp share an id and are sequenced once, so without
+   *  a timestamp or `repeatsAreRetries`, a repeat fails with `duplicate`.
    *  @throws ClientError */
   async submit(
     transactions: readonly Uint8Array[] | Uint8Array,

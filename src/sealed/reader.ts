@@ -314,7 +314,12 @@ async function* read(
     onFailure: onFailure && ((error) => isTransient(error) && onFailure(error)),
   })
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
-  const caller = new Client({ ...clientOptionsOf(options), isSpread: options.fanout === undefined })
+  // Every reader of an auction makes the same calls.
+  const caller = new Client({
+    ...clientOptionsOf(options),
+    isSpread: options.fanout === undefined,
+    repeatsAreRetries: true,
+  })
   const errors: ClientError[] = []
   const failures: Failures = {}
   const verified = new VerifiedClient(clientOptionsOf(options))

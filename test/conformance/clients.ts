@@ -4,14 +4,16 @@ import { EventEmitter, once } from 'node:events'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { Client, ClientError, isDenied } from '../../src/client/index.ts'
+import { abandonSends } from '../../src/client/client.ts'
+import { connect } from '../../src/client/connect/index.ts'
+import { ClientError, isDenied, type MessageState } from '../../src/client/index.ts'
 import { type ConsumeOptions, consume } from '../../src/client/consumer/index.ts'
 import { applyPatch, type Patch } from '../mutants/patch.ts'
 import { clientPython, pythonFolder } from '../support/python.ts'
 import { defer, tempDir, type TestScope } from '../support/scope.ts'
 import { childEnvironment, spawn } from '../support/spawn.ts'
 import { trust } from './model-blocks.ts'
-import type { Message } from './model-network.ts'
+import type { Message, Position } from './model-chain.ts'
 
 export interface Settings {
   /** Each URL with its token. */
@@ -20,10 +22,11 @@ export interface Settings {
   /** How long a node may be silent. */
   readonly silenceMs: number
   readonly genesis?: object
+  readonly repeatsAreRetries: boolean
 }
 
 export interface Call {
-  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'wait' | 'consume' | 'read'
+  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'sendAndWait' | 'wait' | 'close' | 'consume' | 'read'
   readonly messages?: readonly Message[]
   /** The id to wait for, or the namespace to consume. */
   readonly name?: string
@@ -37,10 +40,16 @@ export interface Call {
 }
 
 export interface Result {
-  /** "ok", "duplicate" if any message was one, or the kind of failure. */
+  /** "ok", "marked" if any message is marked as a duplicate, or the kind of failure. */
   readonly outcome: string
   readonly error?: string
   readonly mayBecomeFinal?: boolean
+  /** Of a wait. */
+  readonly position?: Position
+  /** Of an error. */
+  readonly duplicates?: readonly number[]
+  readonly stored?: readonly number[]
+  readonly ids?: readonly string[]
   /** Of `read`: the text of each message, the lag of each progress item, and the last item's cursor. */
   readonly messages?: readonly string[]
   readonly lags?: readonly (number | null)[]
@@ -51,6 +60,8 @@ export interface Tested {
   call(call: Call, signal: AbortSignal): Promise<Result>
   /** May include those of other clients. */
   readonly warnings: readonly string[]
+  /** The case has ended, so the client's resends only waste time. */
+  end(): void
 }
 
 export type Connect = (settings: Settings) => Tested
@@ -59,31 +70,44 @@ export type Connect = (settings: Settings) => Tested
 const printed: string[] = []
 console.warn = (text) => printed.push(text)
 
-export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis }) => {
+export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis, repeatsAreRetries }) => {
   const options = {
     nodes: Object.entries(nodes).map(([url, token]) => ({ url, token })),
     busyTimeoutMs,
     timeoutMs: silenceMs,
   }
-  const client = new Client({ ...options, ...(genesis && { genesisHash: trust.genesis.hash }) })
+  const connecting = connect({
+    ...options,
+    ...(genesis && { trust }),
+    repeatsAreRetries,
+  })
   const run = async ({ method, messages = [], name = '', timeoutMs }: Call, signal: AbortSignal) => {
+    const diseq = await connecting
+    const { client } = diseq
     const all = messages.map(({ text, ...rest }) => ({ data: Buffer.from(text), ...rest }))
     if (method === 'send' || method === 'sendGroup')
       return client.send(all, { isGroup: method === 'sendGroup', signal, timeoutMs })
-    if (method === 'sendMany')
-      return (await Array.fromAsync(client.sendMany(all.map((each) => [each])))).flat()
-    if (method === 'wait') assert.equal((await client.wait(name, { signal, timeoutMs })).state, 'final')
+    if (method === 'sendAndWait') return client.send(all, { wait: 'final', signal, timeoutMs })
+    if (method === 'sendMany') return (await diseq.sendMany(all)) as unknown as MessageState[]
+    if (method === 'wait') return [await client.wait(name, { signal, timeoutMs })]
+    if (method === 'close') await client.flush()
     else await Array.fromAsync(consume({ ...options, trust, namespace: name, signal }))
     return []
   }
   const call: Tested['call'] = (call, signal) =>
     call.method === 'read'
       ? read({ ...options, trust, signal, ...call.options } as ConsumeOptions, call).catch(resultOf)
-      : run(call, signal).then((states) => {
-          const isDuplicate = states.some((state) => state.isDuplicate)
-          return { outcome: call.method === 'consume' ? 'aborted' : isDuplicate ? 'duplicate' : 'ok' }
-        }, resultOf)
-  return { call, warnings: printed }
+      : run(call, signal).then((states) => successOf(call, states), resultOf)
+  const end = () => void connecting.then(({ client }) => abandonSends(client))
+  return { call, warnings: printed, end }
+}
+
+function successOf({ method }: Call, states: readonly MessageState[]): Result {
+  if (method === 'consume') return { outcome: 'aborted' }
+  const outcome = states.some(({ isDuplicate }) => isDuplicate) ? 'marked' : 'ok'
+  if (method !== 'wait' && method !== 'sendAndWait') return { outcome }
+  const { state, height = 0, index = 0 } = states[0] ?? assert.fail()
+  return state === 'final' ? { outcome, position: { height, index } } : { outcome: 'not-sequenced' }
 }
 
 async function read(options: ConsumeOptions, { stopsAt }: Call): Promise<Result> {
@@ -102,9 +126,10 @@ async function read(options: ConsumeOptions, { stopsAt }: Call): Promise<Result>
 function resultOf(error: unknown): Result {
   if (error instanceof RangeError) return { outcome: 'invalid', error: error.message }
   if (!(error instanceof ClientError)) throw error
-  const own = ['busy', 'refused', 'timeout', 'aborted', 'other-chain'].includes(error.code)
+  const own = ['busy', 'refused', 'timeout', 'aborted', 'other-chain', 'duplicate'].includes(error.code)
   const outcome = isDenied(error) ? 'denied' : own ? error.code : 'unavailable'
-  return { outcome, error: error.message, mayBecomeFinal: error.mayBecomeFinal }
+  const { message, mayBecomeFinal, duplicates, stored, ids } = error
+  return { outcome, error: message, mayBecomeFinal, duplicates, stored, ids }
 }
 
 /** Starts one process for all clients, when the first is needed, because that takes longer than most cases. */
@@ -134,7 +159,7 @@ export function driven(scope: TestScope, command: () => readonly string[], env =
       signal.addEventListener('abort', () => write({ cancel: id }))
       return (await Promise.race([once(results, String(id)), ended]))[0]
     }
-    return { call, warnings }
+    return { call, warnings, end: () => write({ end: client }) }
   }
 }
 

@@ -10,7 +10,9 @@ import { testSeed } from '../support/seed.ts'
 import { waitFor } from '../support/wait.ts'
 import type { Call, Connect, Result, Tested } from './clients.ts'
 import { genesis, timeOfBlock } from './model-blocks.ts'
-import { type Fault, idOf, type Message, ModelNetwork } from './model-network.ts'
+import { knownOf, type Message } from './model-chain.ts'
+import { ModelNetwork } from './model-network.ts'
+import type { Fault } from './model-node.ts'
 
 type Text = string | (Message & { readonly bytes?: number })
 type Fields = Readonly<Record<string, unknown>>
@@ -22,6 +24,9 @@ interface Step extends Fields {
   readonly gives?: string | readonly string[]
   readonly says?: string
   readonly mayBecomeFinal?: boolean
+  readonly duplicates?: readonly number[]
+  readonly stored?: readonly number[]
+  readonly names?: readonly Text[]
   readonly minMs?: number
   readonly maxMs?: number
   readonly maxRequests?: number
@@ -44,9 +49,12 @@ interface Case {
     readonly busyTimeoutMs?: number
     readonly silenceMs?: number
     readonly hasGenesis?: boolean
+    readonly repeatsAreRetries?: boolean
   }
   readonly steps: readonly Step[]
 }
+
+const failures = ['unavailable', 'busy', 'refused', 'timeout', 'not-sequenced']
 
 const sections: Record<string, (Case & { each?: Fields })[]> = parse(
   readFileSync(new URL('cases.yaml', import.meta.url), 'utf8'),
@@ -69,9 +77,15 @@ export async function play(test: TestScope, { client = {}, steps }: Case, connec
   const network = new ModelNetwork()
   await network.listen(test)
   const tokens = Object.fromEntries(nodes.map((name) => [network.urlOf(name), `token-of-${name}`]))
-  const tested = connect({ nodes: tokens, busyTimeoutMs, silenceMs, ...(hasGenesis && { genesis }) })
+  const settings = {
+    nodes: tokens,
+    busyTimeoutMs,
+    silenceMs,
+    repeatsAreRetries: client.repeatsAreRetries === true,
+  }
+  const tested = connect({ ...settings, ...(hasGenesis && { genesis }) })
   const stage = new Stage(network, tested)
-  defer(test, () => stage.cancelAll())
+  defer(test, () => stage.end())
   for (const step of structuredClone(steps)) await stage.run(step)
 }
 
@@ -79,6 +93,8 @@ function messageOf(text: Text): Message {
   const { bytes = 0, ...message } = typeof text === 'string' ? { text } : text
   return { ...message, text: message.text.padEnd(bytes) }
 }
+
+const idOf = (text: Text) => knownOf(messageOf(text)).id
 
 /** Replaces a `since` such as "block 3" with that block's time. */
 function withTimes(fields: Fields): Fields {
@@ -97,9 +113,8 @@ class Stage {
   readonly #client: Tested
   readonly #calls = new Map<
     unknown,
-    { readonly result: Promise<Result>; readonly control: AbortController }
+    { readonly call: Call; readonly result: Promise<Result>; readonly control: AbortController }
   >()
-  /** An earlier case may have had the same port. */
   readonly #earlierWarnings: number
   #errorCount = 0
   /** The last one that a `read` has yielded. */
@@ -111,8 +126,9 @@ class Stage {
     this.#earlierWarnings = client.warnings.length
   }
 
-  cancelAll(): void {
+  end(): void {
     for (const { control } of this.#calls.values()) control.abort()
+    this.#client.end()
   }
 
   /** Steps that only change the network take effect before this returns. */
@@ -126,18 +142,15 @@ class Stage {
       },
       sendMany: (texts: Text[]) => this.#call(step, { method: 'sendMany', messages: texts.map(messageOf) }),
       sendGroup: (texts: Text[]) => this.#call(step, { method: 'sendGroup', messages: texts.map(messageOf) }),
-      wait: (text: Text) => this.#call(step, { method: 'wait', name: idOf(messageOf(text)) }),
+      sendAndWait: (text: Text) =>
+        this.#call(step, { method: 'sendAndWait', messages: [messageOf(text)], name: idOf(text) }),
+      wait: (text: Text) => this.#call(step, { method: 'wait', name: idOf(text) }),
+      close: () => this.#call(step, { method: 'close' }),
       consume: (name: string) => this.#call(step, { method: 'consume', name }),
       read: (options: Fields) => this.#read(step, options),
       warns: (text: string) =>
         eventually(() => (this.#warnings.some((each) => each.includes(text)) ? text : this.#warnings), text),
-      reports: (texts: Text[]) => {
-        const reported = () =>
-          this.#warnings
-            .filter((each) => each.includes(`${network.host}/`))
-            .flatMap((each) => each.match(/[\da-f]{64}/g) ?? [])
-        return eventually(reported, texts.map(messageOf).map(idOf))
-      },
+      reports: (texts: Text[]) => eventually(() => this.#reported.toSorted(), texts.map(idOf).sort()),
       neverWarned: (text: string) =>
         assert.deepEqual(
           this.#warnings.filter((each) => each.includes(text)),
@@ -145,6 +158,8 @@ class Stage {
         ),
       sendAtRandom: (count: number) => this.#sendAtRandom(count, step.faults ?? []),
       await: (name: string) => this.#check(step, name),
+      isRunning: async (name: string) =>
+        assert.equal(await Promise.race([this.#calls.get(name)?.result, pause(0, 'running')]), 'running'),
       cancel: (name: string) => {
         this.#calls.get(name)?.control.abort()
         return this.#check({ maxMs: 10_000, ...step }, name)
@@ -154,6 +169,9 @@ class Stage {
         network.emit('change')
       },
       finalize: (name: string) => network.finalize(network.nodes[name], step.count),
+      finalizeOthers: (texts: Text[]) => network.finalizeOthers(texts.map(messageOf)),
+      grow: (height: number) => network.grow(height),
+      rollBack: (height: number) => network.rollBack(height),
       balancer: (balanced: string[]) => Object.assign(network, { balanced }),
       deafen: () => network.deafen(),
       on: (event: string) => {
@@ -176,6 +194,13 @@ class Stage {
     return this.#client.warnings.slice(this.#earlierWarnings)
   }
 
+  /** The ids that warnings name. */
+  get #reported(): readonly string[] {
+    return this.#warnings
+      .filter((each) => each.includes(`${this.#network.host}/`))
+      .flatMap((each) => each.match(/[\da-f]{64}/g) ?? [])
+  }
+
   #read(step: Step, given: Fields): Promise<void> {
     const options = { ...withTimes(given), ...(given.cursor === 'stored' && { cursor: this.#cursor }) }
     return this.#call(step, { method: 'read', options, stopsAt: step.stopsAt })
@@ -186,19 +211,25 @@ class Stage {
     const startedAt = performance.now()
     const result = this.#client.call({ ...call, timeoutMs: step.timeoutMs }, control.signal)
     void result.then(({ error }) => error && this.#errorCount++)
-    this.#calls.set(step.as ?? step, { result, control })
+    this.#calls.set(step.as ?? step, { call, result, control })
     if (step.as === undefined) await this.#check(step, step, startedAt)
   }
 
   async #check(step: Step, name: unknown, startedAt = performance.now()): Promise<void> {
     const { gives = 'ok', says = '', mayBecomeFinal, minMs = 0, maxMs = 60_000 } = step
     const late = pause<Result>(maxMs, { outcome: `nothing within ${maxMs} ms` }, { ref: false })
-    const result = await Promise.race([this.#calls.get(name)?.result ?? assert.fail(`no call ${name}`), late])
+    const running = this.#calls.get(name) ?? assert.fail(`no call ${name}`)
+    const result = await Promise.race([running.result, late])
     const what = `${JSON.stringify(step)} gave ${JSON.stringify(result)}`
-    assert.ok([gives].flat().includes(result.outcome), what)
+    assert.ok((gives === 'failure' ? failures : [gives].flat()).includes(result.outcome), what)
     assert.ok(new RegExp(says, 'i').test(result.error ?? '') && !result.error?.includes('token-of'), what)
     assert.ok(mayBecomeFinal === undefined || result.mayBecomeFinal === mayBecomeFinal, what)
     assert.ok(performance.now() - startedAt >= minMs, `${what} too early`)
+    if (result.position)
+      assert.deepEqual(result.position, this.#network.blocks.positionOf(running.call.name ?? ''), what)
+    if (step.duplicates) assert.deepEqual(result.duplicates, step.duplicates, what)
+    if (step.stored) assert.deepEqual(result.stored, step.stored, what)
+    if (step.names) assert.deepEqual(result.ids, step.names.map(idOf), what)
     if (step.yields) assert.deepEqual(result.messages, step.yields, what)
     if (step.lags) assert.deepEqual(result.lags, step.lags, what)
     for (const [field, value] of Object.entries(withTimes(step.cursor ?? {})))
@@ -208,16 +239,17 @@ class Stage {
 
   /** The present values of the fields that `wanted` has. */
   #observe(wanted: Fields): Fields {
-    const { chain, longPollCount, nodes, host } = this.#network
+    const { blocks, longPollCount, nodes, host } = this.#network
     const warnings = this.#warnings.filter((text) => text.includes(`${host}/`)).length
     const pick = (all: object, fields: object) =>
       Object.fromEntries(
         Object.entries(fields).map(([name, inner]) => [
           name,
-          name in nodes ? pick(nodes[name], inner) : all[name],
+          inner?.constructor === Object ? pick(all[name], inner) : all[name],
         ]),
       )
-    return pick({ chain, longPollCount, warnings, complaints: warnings + this.#errorCount }, wanted)
+    const complaints = warnings + this.#errorCount
+    return pick({ ...nodes, chain: blocks.names, longPollCount, warnings, complaints }, wanted)
   }
 
   async #sendAtRandom(count: number, faults: readonly (Fault | null)[]): Promise<void> {
@@ -230,13 +262,15 @@ class Stage {
       if (random.chance(0.4)) network.finalize(anyNode(), random.below(4))
       const call = { method: 'send', messages: [{ text: `m${step}` }] } as const
       const { outcome } = await this.#client.call(call, new AbortController().signal)
-      if (outcome === 'ok' || outcome === 'duplicate') acknowledged.push(`m${step}`)
+      if (outcome === 'ok' || outcome === 'marked') acknowledged.push(`m${step}`)
     }
     for (const node of random.shuffled(nodes)) network.finalize(node)
-    assert.ok(acknowledged.length > count / 3)
+    // The client may give up a message that every node refuses, if it says so.
+    const kept = acknowledged.filter((name) => !this.#reported.includes(idOf(name)))
+    assert.ok(kept.length > count / 3)
     assert.deepEqual(
-      network.chain.filter((name) => acknowledged.includes(name)),
-      acknowledged,
+      network.blocks.names.filter((name) => kept.includes(name)),
+      kept,
     )
   }
 }

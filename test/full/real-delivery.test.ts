@@ -49,17 +49,9 @@ test('1,582 real transactions through a round-robin balancer are final once and 
   await network.start()
   /** The node that the client writes to. Each fault hits that one. */
   let entry = network.node(0)
-  /** The client must not read the status of these nodes. It cannot tell their lag from a rollback, so a send that got no
-   *  response would rightly fail with 410 (protocol CL8). They still get every other request. */
-  const lagging = new Set<NodeProcess>()
-  const balancer = await aRoundRobin(
-    t,
-    network.nodes,
-    (node) => {
-      entry = node
-    },
-    (node, path) => lagging.has(node) && path.startsWith('/v1/status'),
-  )
+  const balancer = await aRoundRobin(t, network.nodes, (node) => {
+    entry = node
+  })
   const reported: string[] = []
   const diseq = await connect({
     nodes: [balancer],
@@ -85,11 +77,7 @@ test('1,582 real transactions through a round-robin balancer are final once and 
     const some = transactions.slice(calls.length * perCall, (calls.length + 1) * perCall)
     assert.ok(some.length > 0, 'the transactions last until the end of the faults')
     const messages = some.map((hex) => ({ namespace, data: Buffer.from(hex, 'hex') }))
-    const call = diseq.send(messages, { wait: 'final', timeoutMs }).catch((error) => {
-      // A resend that meets the dead node ends the wait, and docs/run/behind-a-proxy.md says to resume it.
-      if (!/no longer knows message/.test(error.message)) throw error
-      return Promise.all(error.ids.map((id) => diseq.wait(id, { timeoutMs })))
-    })
+    const call = diseq.send(messages, { wait: 'final', timeoutMs })
     calls.push(call.then((all) => all.map(({ height, index }) => `${height}/${index}`)))
   }
   /** Keeps a call open at all times, so that each fault meets messages in flight. */
@@ -109,7 +97,6 @@ test('1,582 real transactions through a round-robin balancer are final once and 
   writeFileSync(config, `${settings}\ndenylist: ${JSON.stringify(denylist)}\n`)
   await sendUntil(() => entry !== cutOff)
 
-  lagging.add(cutOff)
   const restored = entry
   const backup = tempDir(t)
   await runToSuccess(t, ['diseq', 'backup', backup, '--database', '--home', restored.home])
@@ -120,7 +107,6 @@ test('1,582 real transactions through a round-robin balancer are final once and 
   assert.ok((await statusOf(cutOff)).finalHeight <= backupHeight, 'the node has been cut off for eras')
 
   send()
-  lagging.add(restored)
   await loseDisk(restored)
   send()
   await runToSuccess(t, ['diseq', 'restore', backup, '--home', restored.home])

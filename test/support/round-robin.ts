@@ -5,20 +5,16 @@ import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
 import { defer, type TestScope } from './scope.ts'
 
-/** Balances until the test ends. @param onAccepted called with each node that acknowledges messages.
- *  @param isSkipped whether a node gives up its turn for a request to this path. @returns its URL. */
+/** Balances until the test ends. @param onAccepted called with each node that acknowledges messages. @returns its URL. */
 export async function aRoundRobin<Node extends { readonly url: string }>(
   test: TestScope,
   nodes: readonly Node[],
   onAccepted: (node: Node) => void,
-  isSkipped: (node: Node, path: string) => boolean,
 ): Promise<string> {
   let turn = 0
   const server = createServer((incoming, response) => {
+    const node = nodes[turn++ % nodes.length] as Node
     const { method, url = '', headers } = incoming
-    let node: Node
-    do node = nodes[turn++ % nodes.length] as Node
-    while (isSkipped(node, url))
     const onward = request(node.url + url, { method, headers }, (reply) => {
       const { statusCode = 502 } = reply
       if (method === 'POST' && /^\/v1\/messages(\?|$)/.test(url) && statusCode < 300) onAccepted(node)

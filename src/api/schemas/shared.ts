@@ -243,13 +243,20 @@ const problem = objectOf(
     }),
     firstHeight: { ...integer, description: "With code pruned: this node's first block." },
     minSince: { ...integer, description: 'If a resend is too old: the lowest since that this node accepts.' },
+    nothingStored: {
+      type: 'boolean',
+      description: 'For pool-full: true if none of the messages was stored. Otherwise some may be.',
+    },
     reasonCode: {
       type: 'string',
       enum: [...notReadyCodes, 'no-such-route'],
       description: 'Why the node is not ready, if that is the cause, or that a 404 concerns the route.',
     },
   },
-  { optional: ['index', 'ids', 'firstHeight', 'minSince', 'reasonCode'], description: 'RFC 9457.' },
+  {
+    optional: ['index', 'ids', 'firstHeight', 'minSince', 'nothingStored', 'reasonCode'],
+    description: 'RFC 9457.',
+  },
 )
 
 const vote = objectOf(

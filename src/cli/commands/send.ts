@@ -132,7 +132,13 @@ async function send(data: readonly string[], options: Options, context: Context)
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const genesisHash = options.genesis === undefined ? undefined : readTrust(options.genesis).genesis.hash
-  const client = new RetryingClient({ nodes, fanout, genesisHash, isSpread: options.spread === true })
+  const client = new RetryingClient({
+    nodes,
+    fanout,
+    genesisHash,
+    isSpread: options.spread === true,
+    repeatsAreRetries: true,
+  })
   const toMessage = messageMaker(options)
   const isSealed = (options.opensAt ?? options.seller) !== undefined
   const tally = new Tally({ isOfLines: data[0] === '-', goal: options.wait ? 'final' : 'accepted' })

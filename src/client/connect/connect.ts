@@ -6,7 +6,7 @@ import { guarded } from '../core/iteration.ts'
 import { type OptionNames, only, warnOfUnknown } from '../core/option-names.ts'
 import { clientOptionNames } from '../core/options.ts'
 import { childOf } from '../core/signals.ts'
-import { Client, type SendOptions } from '../client.ts'
+import { abandonSends, Client, type SendOptions } from '../client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
@@ -16,6 +16,8 @@ import { checkMessage, mapMessages } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
 import { consume, type FollowerOptions } from '../consumer/index.ts'
 import type { Trust } from '../../proofs/index.ts'
+import { duplicateError, isDuplicateError } from '../writing/duplicates.ts'
+import { oneCallKey } from '../writing/options.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
 import { readFile } from './files.ts'
 import {
@@ -94,10 +96,12 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
       const sent: Sent[] = []
       let takenCount = 0
       const arrays = arraysOf(messages, () => takenCount++)
+      const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true }
       try {
-        for await (const states of this.client.sendMany(arrays, sendOptionsOf(options, signal)))
+        for await (const states of this.client.sendMany(arrays, own))
           sent.push(...mapMessages(states, sentOf))
       } catch (error) {
+        if (isDuplicateError(error)) throw afterSent(error, sent)
         // Each message was an array of its own.
         if (Object(error).index === 0) Object.assign(error as Error, { index: sent.length })
         // Later messages are sent ahead, and their states are not known.
@@ -181,8 +185,14 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return this.#verify('updateTrust', limits, (verified, signal) => verified.updateTrust({ signal }))
   }
 
-  async close(): Promise<void> {
+  async close(limits: CallLimits = {}): Promise<void> {
+    warnOfUnknown('close', limits, limitNames)
     this.#closing.abort(new Error('the connection was closed'))
+    try {
+      await this.client.flush(limits)
+    } finally {
+      abandonSends(this.client)
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -231,6 +241,18 @@ function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal):
   if (wait === undefined) return { ...others, signal }
   if (wait === 'final' || typeof wait === 'boolean') return { ...others, wait, signal }
   throw new RangeError(`wait: expected 'final', got ${String(wait)}`)
+}
+
+/** Makes the error of `Client.sendMany` cover the messages that it had yielded before. */
+function afterSent(
+  { node, duplicates = [], stored = [], ids = [] }: ClientError,
+  sent: readonly Sent[],
+): ClientError {
+  return duplicateError(node, {
+    duplicates: duplicates.map((at) => sent.length + at),
+    stored: [...sent.keys(), ...stored.map((at) => sent.length + at)],
+    ids: [...sent.map(({ id }) => id), ...ids],
+  })
 }
 
 async function* arraysOf(

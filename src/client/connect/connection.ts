@@ -37,10 +37,12 @@ export type ConsumerOptions = Range & { readonly sendersFile?: string | URL | un
   )
 
 export interface Connection {
-  /** With `wait: 'final'`, resolves with the message's position once it is final. @throws ClientError, NotSequencedError */
+  /** With `wait: 'final'`, resolves with the message's position once it is final; with a genesis file, it is proven.
+   *  @throws ClientError, NotSequencedError */
   send(message: MessageInput, options: FinalOptions): Promise<Sent & MessagePosition>
   /** Resolves once the message is on a node's disk. The messages of a namespace become final in the order of the calls,
-   *  awaited or not. @throws ClientError with `mayBecomeFinal` */
+   *  awaited or not. @throws ClientError with `mayBecomeFinal`; `duplicate` if it has no `timestamp` and repeats an
+   *  earlier message. */
   send(message: MessageInput, options?: SubmitOptions): Promise<Sent>
   /** Sends up to 10,000 messages, and resolves once all are final. @throws as for one; the others may be final. */
   send(messages: readonly MessageInput[], options: FinalOptions): Promise<(Sent & MessagePosition)[]>
@@ -63,7 +65,7 @@ export interface Connection {
     message: MessageInput,
     options?: CallLimits & { readonly sender?: MessageSender },
   ): Promise<SignedMessage>
-  /** Resolves once a node reports the message as final, by default within 60 s. Resends it if its node has dropped it.
+  /** Resolves once the message is final, by default within 60 s. With a genesis file, its position is proven.
    *  @throws ClientError, NotSequencedError */
   wait(message: string | { readonly id: string }, options?: CallLimits): Promise<MessagePosition>
   /** The verified proof of a final message, as JSON that anybody can check with the genesis file. Given a position, it
@@ -86,9 +88,10 @@ export interface Connection {
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>
-  /** Ends running and later calls with ClientError `aborted`. A running consumer without `to` ends without an error.
-   *  `await using` calls it. A process can exit without it. */
-  close(): Promise<void>
+  /** Ends running and later calls with ClientError `aborted`, and waits until the messages of the calls that have succeeded
+   *  are final. A running consumer without `to` ends without an error. `await using` calls it.
+   *  @throws ClientError with the `ids` that are not final, as `Client.flush` does. */
+  close(options?: CallLimits): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
   /** The genesis file, the checkpoint and the validator sets proven since, for `verifyProof`. @throws TypeError if there is none. */
   readonly trust: Trust

@@ -1,4 +1,5 @@
 // A client's options, and the context that each call gets from them.
+import type { Trust } from '../../proofs/index.ts'
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration } from './durations.ts'
 import { Endpoints } from './endpoints.ts'
@@ -33,17 +34,22 @@ export interface ClientOptions extends Partial<RequestOptions> {
   readonly nodes: readonly NodeAddress[]
   /** The chain that the nodes must be on. By default that of `trust`, or else that of the first node that responds. */
   readonly genesisHash?: string | undefined
+  /** The result of `trustGenesis`. With it, a wait for finality succeeds only with a proof. */
+  readonly trust?: Trust | undefined
   /** Number of nodes to send each message to at once (default: 1). With more, a node that drops messages causes no
    *  delay. */
   readonly fanout?: number
   /** Sends to the nodes round-robin to spread the load. Order is not preserved. */
   readonly isSpread?: boolean
+  /** Treats a message that repeats an earlier one as a retry, which succeeds with `isDuplicate`. By default, a repeat
+   *  without a `timestamp` or a signature fails with `duplicate`, because it may be a new event. */
+  readonly repeatsAreRetries?: boolean
   /** Whether proofs include validator set changes, so that they verify with only the genesis file. Defaults to true,
    *  except in `NamespaceSequencer`. Verifiers from release 0.1.0 need false once the validator set has changed. */
   readonly withSets?: boolean
   /** Called once for each cause when the client retries or skips a node. By default it prints a warning: at once if the
-   *  cause cannot heal by itself, and otherwise after 30 s. An error with `ids` names acknowledged messages that the
-   *  client no longer resends. */
+   *  cause cannot heal by itself, and otherwise after 30 s. An error with `ids` names acknowledged messages that
+   *  may never become final, and that no call is waiting for. */
   readonly onFailure?: ((error: ClientError) => void) | undefined
 }
 
@@ -52,6 +58,8 @@ export interface CallContext extends RequestOptions {
   /** The nodes to ask: base URLs without credentials or a trailing slash, such as `http://127.0.0.1:8080`. */
   readonly nodes: readonly string[]
   readonly endpoints: Endpoints
+  /** The only node that may respond. Any other behind the address, or the same after a restart, refuses with 412. */
+  readonly nodeId?: string | undefined
   /** Ends the call's requests and pauses. */
   readonly signal?: AbortSignal | undefined
   /** When the call ends, on the `now` clock. */
@@ -69,14 +77,13 @@ export function forNode(context: CallContext, node: string, signal = context.sig
   return { ...context, nodes: [node], node, signal }
 }
 
-type Given = ClientOptions & { readonly trust?: { readonly genesis: { readonly hash: string } } }
-
-export const clientOptionNames: OptionNames<Given> = {
+export const clientOptionNames: OptionNames<ClientOptions> = {
   nodes: true,
   genesisHash: true,
   trust: true,
   fanout: true,
   isSpread: true,
+  repeatsAreRetries: true,
   withSets: true,
   onFailure: true,
   fetch: true,
@@ -88,7 +95,7 @@ export const clientOptionNames: OptionNames<Given> = {
 }
 
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for any other invalid option. */
-export function callContextOf(options: Given): CallContext {
+export function callContextOf(options: ClientOptions): CallContext {
   const { fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000, catchUpTimeoutMs } = options
   // With an empty list, the client would wait forever.
   if (!Array.isArray(options.nodes) || options.nodes.length === 0)
@@ -112,7 +119,7 @@ export function callContextOf(options: Given): CallContext {
 }
 
 /** @throws RangeError */
-function genesisHashOf({ genesisHash, trust }: Given): string | undefined {
+function genesisHashOf({ genesisHash, trust }: ClientOptions): string | undefined {
   const trusted = trust?.genesis?.hash
   if (genesisHash === undefined || genesisHash === null) return trusted
   const hash = String(genesisHash).trim().toLowerCase().replace(/^0x/, '')

@@ -24,27 +24,18 @@ export class FailureReports {
     if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
   }
 
-  /** The client stops resending these acknowledged messages. Every id is reported. */
-  noteAbandoned(node: string, all: readonly MessageId[], why: string): void {
-    this.#reportIds(node, all, `acknowledged messages were not resent to ${node} (${why})`)
-  }
-
-  /** A node does not know these acknowledged messages, and the log that keeps their order has evicted them. */
-  noteUnordered(node: string, all: readonly MessageId[]): void {
-    const cause = `${node} does not know acknowledged messages from before the client's last 32 MiB`
-    this.#reportIds(node, all, `${cause}, so later ones may overtake these and their predecessors`)
+  /** The client stops resending these acknowledged messages, and no call is waiting for them. Every id is reported. */
+  noteLost(node: string, all: readonly MessageId[], why: string): void {
+    const report = this.#onFailure ?? warn
+    for (let at = 0; at < all.length; at += idsPerReport) {
+      const ids = all.slice(at, at + idsPerReport)
+      const sentence = `acknowledged messages are not known to be final at ${node}, and are no longer resent (${why})`
+      report(new ClientError('failed', `${sentence}: ${ids.join(' ')}`, { node, ids }))
+    }
   }
 
   recovered(node: string): void {
     this.#outages.delete(node)
-  }
-
-  #reportIds(node: string, all: readonly MessageId[], sentence: string): void {
-    const report = this.#onFailure ?? warn
-    for (let at = 0; at < all.length; at += idsPerReport) {
-      const ids = all.slice(at, at + idsPerReport)
-      report(new ClientError('failed', `${sentence}: ${ids.join(' ')}`, { node, ids }))
-    }
   }
 
   #isDue(error: ClientError): boolean {

@@ -18,7 +18,7 @@ import { childOf } from './signals.ts'
 /** The polling interval, roughly one block time. */
 export const pollMs = 250
 /** However short a wait is, it asks once, and that request gets this long. */
-const firstPollMs = 500
+export const firstPollMs = 500
 
 export interface Cancellable {
   /** Ends the call with a ClientError `aborted`. */

@@ -39,25 +39,6 @@ export function childOf(...parents: readonly Signal[]): AbortController {
   return child
 }
 
-/** Runs work that several calls share. Its signal aborts once all of theirs have. */
-export async function whileAnyWants<T>(
-  signals: readonly Signal[],
-  run: (signal: Signal) => Promise<T>,
-): Promise<T> {
-  if (signals.includes(undefined)) return run(undefined)
-  if (signals.every((signal) => signal === signals[0])) return run(signals[0])
-  const shared = new AbortController()
-  let count = signals.length
-  const removers = signals.map((signal) =>
-    onAbort(signal, () => --count === 0 && shared.abort(signal?.reason)),
-  )
-  try {
-    return await run(shared.signal)
-  } finally {
-    for (const remove of removers) remove()
-  }
-}
-
 /** Settles as `promise` does, unless the signal aborts first. It then rejects with the result of `errorOf`. */
 export function unlessAborted<T>(
   promise: Promise<T> | T,
@@ -71,8 +52,9 @@ export function unlessAborted<T>(
   })
 }
 
-/** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
-export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+/** Resolves after `ms` milliseconds, or immediately when `signal` aborts.
+ *  @param isBackground lets the process exit meanwhile. */
+export function sleep(ms: number, signal?: AbortSignal, isBackground = false): Promise<void> {
   if (signal?.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const end = () => {
@@ -81,6 +63,7 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
       resolve()
     }
     const timer = setTimeout(end, Math.min(ms, timerMaxMs))
+    if (isBackground) timer.unref?.()
     const remove = onAbort(signal, end)
   })
 }

@@ -1,5 +1,5 @@
-// Checks a message before it is signed, sealed, stored or sent, and converts it to JSON. A message that would certainly do
-// harm is an error. Other likely mistakes get a warning, because released programs pass rows with columns of their own.
+// Checks a message before it is signed, sealed, stored or sent, and converts it to JSON. A message that would go out
+// other than meant is an error. A column of the program's own gets a warning, because programs pass their rows.
 // python/diseq/_mistakes.py has the rules that apply to Python, whose messages cannot have other fields.
 import { sha256Hex } from '#crypto'
 import {
@@ -12,8 +12,8 @@ import {
   toBase64,
 } from '../../codec/index.ts'
 import type { Message, MessageId } from '../../types/index.ts'
-import { BoundedSet } from '../../util/bounded-set.ts'
-import { suggestion } from '../../util/spelling.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
+import { editDistance } from '../../util/spelling.ts'
 import { warnOnce } from '../../util/warn-once.ts'
 import type { OutgoingMessage } from './replies.ts'
 
@@ -62,7 +62,7 @@ export function checkMessage(message: OutgoingMessage, options?: object): void {
     )
   const hasItsId = checkSigned(row)
   for (const name in row)
-    if (!fields.includes(name) && name !== 'opensAt' && !(name === 'id' && hasItsId)) warnOfField(row, name)
+    if (!fields.includes(name) && name !== 'opensAt' && !(name === 'id' && hasItsId)) checkField(row, name)
   if (blobNamespace.test(namespace ?? '')) warnOfBlobNamespace(namespace as string)
 }
 
@@ -148,9 +148,14 @@ function checkSigned(row: Row): boolean {
     const cause = isText ? 'its data is still encoded as text' : 'a field has changed or is missing'
     throw new RangeError(`id: the signed message no longer matches it, because ${cause}; ${restore}`)
   }
-  if (isText) warnOnce(`a signed message's data is encoded as text, so readers see no sender; ${restore}`)
-  else if (!Number.isFinite(expiresAt))
-    warnOnce(`a signed message has lost its expiresAt, so readers see no sender; ${restore}`)
+  if (isText)
+    throw new RangeError(
+      `data: the signed message is still encoded as text, so readers would skip it; ${restore}`,
+    )
+  if (!Number.isFinite(expiresAt))
+    throw new RangeError(
+      `expiresAt: the signed message has lost it, so readers would skip the message; ${restore}`,
+    )
   return false
 }
 
@@ -160,17 +165,31 @@ function isEncodedEnvelope(data: Uint8Array): boolean {
   return mayMatch && encodedTag.test(String.fromCharCode(...data.subarray(0, 32)))
 }
 
-/** The fields that have had their warning, so that later rows cost no search for a similar name. */
-const reported = new BoundedSet(1_000)
+/** The field that each other name may be meant for, or null. Later rows then cost no search for a similar name. */
+const meanings = new BoundedMap<string, string | null>(1_000)
 
-function warnOfField(row: Row, name: string): void {
-  if (reported.has(name) || row[name] === undefined) return
-  reported.add(name)
-  const missing = fields.filter((field) => row[field] === undefined)
-  const hint = /^opens?[-_]?at$/i.test(name)
-    ? ' (to encrypt a message until a time, use seal, from "diseq/sealed")'
-    : suggestion(synonyms.get(name) ?? name, missing)
-  warnOnce(`a message has no field ${JSON.stringify(name)}, so that is not sent${hint}`)
+/** @throws TypeError if the name is a near miss of a field that the message lacks. */
+function checkField(row: Row, name: string): void {
+  if ((row[name] ?? undefined) === undefined) return
+  if (!meanings.has(name)) {
+    meanings.set(
+      name,
+      synonyms.get(name) ?? [...fields, 'opensAt'].find((field) => isNearMiss(name, field)) ?? null,
+    )
+  }
+  const meant = meanings.get(name)
+  const sentence = `a message has no field ${JSON.stringify(name)}`
+  if (meant === 'opensAt' && !isSealed(row.data))
+    throw new TypeError(`${sentence}; to encrypt a message until a time, use seal, from "diseq/sealed"`)
+  if (meant && meant !== 'opensAt' && row[meant] === undefined)
+    throw new TypeError(`${sentence}; rename it to ${meant}, or remove it if it is not meant to be sent`)
+  warnOnce(`${sentence}, so that is not sent`)
+}
+
+/** Whether a name differs from a field's only in case, separators, or a typo. */
+function isNearMiss(name: string, field: string): boolean {
+  const plain = name.toLowerCase().replace(/[-_ ]/g, '')
+  return editDistance(plain, field.toLowerCase()) <= (field.length >= 9 ? 2 : field.length >= 5 ? 1 : 0)
 }
 
 function warnOfBlobNamespace(namespace: string): void {

@@ -17,8 +17,8 @@ export interface OutgoingMessage {
   readonly data: Uint8Array
   /** 1 to 64 bytes of UTF-8. */
   readonly namespace?: string
-  /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. Defaults to 0, so resending is
-   *  idempotent. */
+  /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. With one, a repeat is a retry.
+   *  Without one (or with 0), a repeat fails with `duplicate`. */
   readonly timestamp?: number
   /** The last height whose block may include it. */
   readonly expiresAt?: number
@@ -35,17 +35,6 @@ export interface MessageState {
   /** The message was deduplicated, because an identical one came earlier in the call or was sent before. Messages are
    *  identical if namespace, data, timestamp and `expiresAt` match; a different timestamp makes a different message. */
   readonly isDuplicate?: true
-}
-
-/** Indexes of messages that duplicate an earlier one in the call, or that the node already knew. */
-export function duplicatesOf(ids: readonly MessageId[], known: readonly number[]): ReadonlySet<number> {
-  const indexes = new Set(known)
-  const seen = new Set<MessageId>()
-  for (const [at, id] of ids.entries()) {
-    if (seen.has(id)) indexes.add(at)
-    seen.add(id)
-  }
-  return indexes
 }
 
 export interface BlockReply {

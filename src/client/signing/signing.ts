@@ -1,6 +1,6 @@
 // Signs messages (docs/guides/signed-messages.md).
 import { createSigner } from '#crypto'
-import { encodeEnvelope, encodeSenderStatement, isHexOf } from '../../codec/index.ts'
+import { decodeEnvelope, encodeEnvelope, encodeSenderStatement, isHexOf } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/domain.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { checkMessage, copyOf, isSealed, noteSigned } from '../json/outgoing.ts'
@@ -26,7 +26,7 @@ export function senderOfSeed(seed: Uint8Array): MessageSender {
 
 /** Wraps a message's data in a signed envelope. It works offline and is deterministic, so equal messages are sequenced
  *  once; `VerifiedClient.sign` chooses a nonce and an expiry.
- *  @throws TypeError, RangeError for an invalid field, a sealed message, or a signature that does not match
+ *  @throws TypeError, RangeError for an invalid field, a sealed or signed message, or a signature that does not match
  *  `sender.publicKey`. */
 export async function signMessage(signing: {
   readonly trust: SenderTrust
@@ -38,6 +38,10 @@ export async function signMessage(signing: {
   if (isSealed(signing.message.data))
     throw new RangeError(
       'the message is sealed already, and readers would reject it if it were signed now; sign it as you seal it',
+    )
+  if (decodeEnvelope(signing.message.data) !== undefined)
+    throw new RangeError(
+      'the message is signed already; to retry, send it as it is, and otherwise sign its content',
     )
   return withEnvelope(signing)
 }

@@ -1,32 +1,164 @@
-// Looks messages up, so that settled ones need not be sent again. "Unknown" proves nothing: the node that gets a resend decides
-// whether it is safe (protocol CL8).
+// Asks nodes what has become of messages. With a genesis file, a position that a caller will get is proven (protocol CL11).
+import { verifyFinality } from '../../proofs/index.ts'
+import { heightOfPositionsProof, verifyPositions } from '../../proofs/positions.ts'
 import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
-import type { OneNode } from '../core/options.ts'
-import { statesOf } from './finality.ts'
+import { bodyOf, type Reply } from '../core/exchange.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
+import { askAll } from '../core/survey.ts'
+import { messageProofPath } from '../json/paths.ts'
+import type { MessageState } from '../json/replies.ts'
+import { answerOf, fetchProof, type OfBlock } from '../verifying/fetch-proof.ts'
+import type { KnownSets } from '../verifying/known-sets.ts'
+import type { Anchor, BlockName } from './anchor.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
+/** A node of release 0.9.0 proves one message per request. So that callers see progress, a lookup proves only this many. */
+const singleProofsMax = 100
 
-/** The states of the messages that are not settled. */
-type Lookup = Map<MessageId, 'pending' | 'unknown'>
-
-/** Asks one node for the states of the messages, and returns those that are not settled. @throws ClientError */
-export async function lookUp(context: OneNode, ids: readonly MessageId[]): Promise<Lookup> {
-  const open: Lookup = new Map(ids.map((id) => [id, 'unknown']))
-  for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
-    const some = ids.slice(at, at + maxMessagesPerRequest)
-    const { states = [] } = (await statesOf(context, some, { waitMs: 0 }).catch(ignoreProxyRefusal)) ?? {}
-    for (const [index, { id = some[index] as MessageId, state }] of states.entries())
-      if (state === 'pending' || state === 'unknown') open.set(id, state)
-      else open.delete(id)
-  }
-  return open
+export interface KnownState extends Omit<MessageState, 'state'> {
+  readonly state: MessageState['state'] | 'unknown'
 }
 
-/** Ignores the error of a proxy that allows only writes. */
-function ignoreProxyRefusal(error: unknown): undefined {
-  if (error instanceof ClientError && (error.code === 'refused' || error.code === 'bad-reply'))
-    return undefined
+type Position = KnownState & { readonly height: number; readonly index: number }
+
+/** The header `diseq-settled`: as of this block, no message up to `ticket` is pending, and those above `dropped` are final. */
+export interface Watermark extends BlockName {
+  readonly ticket: number
+  readonly dropped: number
+}
+
+interface Lookup {
+  /** In the order of the ids. A final message that the node has not proven yet counts as pending. */
+  readonly states: readonly KnownState[]
+  readonly watermark: Watermark | undefined
+}
+
+interface Query {
+  readonly ids: readonly MessageId[]
+  /** Whether positions must be proven, if the client has a genesis file. */
+  readonly isProven: boolean
+  /** How long the node may wait for the messages to settle. */
+  readonly waitMs?: number
+}
+
+export function isSettled(known: KnownState): known is MessageState {
+  return known.state !== 'pending' && known.state !== 'unknown'
+}
+
+export function watermarkOf({ settled }: Reply): Watermark | undefined {
+  const [, ticket, height, id, dropped] =
+    /^(\d{1,15})\/(\d{1,15})\/(\w+)\/(\d{1,15})$/.exec(settled ?? '') ?? []
+  return id === undefined
+    ? undefined
+    : { ticket: Number(ticket), height: Number(height), id, dropped: Number(dropped) }
+}
+
+/** Asks one node, and moves the anchor to the blocks of the final messages. @throws ClientError */
+export async function lookUp(
+  context: OneNode,
+  anchor: Anchor,
+  { ids, isProven, waitMs = 0 }: Query,
+): Promise<Lookup> {
+  const sets = isProven ? anchor.sets : undefined
+  const ask = (route: string) =>
+    requestJson(context, { path: `/v1/messages/${route}`, json: JSON.stringify({ ids }), waitMs })
+  const withProofs = sets && (await ask('proofs').catch(unlessRouteIsMissing))
+  const reply = withProofs ?? (await ask('states'))
+  const [states, watermark] = [statesIn(reply, ids), watermarkOf(reply)]
+  const finals = states.filter((each): each is Position => each.state === 'final')
+  if (finals.length === 0) return { states, watermark }
+  if (sets === undefined) {
+    const height = finals.reduce((highest, each) => Math.max(highest, each.height), 0)
+    await anchor.reach(
+      context,
+      watermark !== undefined && watermark.height >= height ? watermark : { height },
+    )
+    return { states, watermark }
+  }
+  const proven = new Set<KnownState>()
+  const proofs = withProofs ? byBlock(context, sets, withProofs, finals) : oneByOne(context, sets, finals)
+  for await (const [{ block }, positions] of proofs) {
+    anchor.accept(context, { height: block.header.height, id: block.id })
+    for (const position of positions) proven.add(position)
+  }
+  const { node } = context
+  if (proven.size === 0)
+    throw new ClientError('bad-proof', `${node} cannot prove the positions that it reports`, { node })
+  const ifProven = (each: KnownState): KnownState =>
+    each.state !== 'final' || proven.has(each) ? each : { id: each.id, state: 'pending' }
+  return { states: states.map(ifProven), watermark }
+}
+
+/** Asks all nodes, and returns the most advanced state of each message. A node that fails is skipped. */
+export async function lookUpEverywhere(
+  context: CallContext,
+  anchor: Anchor,
+  ids: readonly MessageId[],
+): Promise<Map<MessageId, KnownState>> {
+  const ranks = ['unknown', 'expired', 'refused', 'pending', 'final']
+  const best = new Map<MessageId, KnownState>(ids.map((id) => [id, { id, state: 'unknown' }]))
+  for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
+    const query = { ids: ids.slice(at, at + maxMessagesPerRequest), isProven: true }
+    const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) => lookUp(own, anchor, query))
+    for (const known of answers.flatMap(({ states }) => states))
+      if (ranks.indexOf(known.state) > ranks.indexOf(best.get(known.id)?.state ?? ''))
+        best.set(known.id, known)
+  }
+  return best
+}
+
+/** A node of release 0.9.0 takes the path for that of one message, and refuses the POST. */
+function unlessRouteIsMissing(error: unknown): undefined {
+  if (error instanceof ClientError && (error.status === 404 || error.status === 405)) return undefined
   throw error
+}
+
+/** @throws ClientError unless the response has one state for each id, which a cached one would not. */
+function statesIn(reply: Reply, ids: readonly MessageId[]): readonly KnownState[] {
+  const { messages } = bodyOf<{ readonly messages: readonly KnownState[] }>(reply, 'messages')
+  const isValid = (each: KnownState, at: number) =>
+    each?.id === ids[at] &&
+    (each.state === 'final'
+      ? Number.isSafeInteger(each.height) && Number.isSafeInteger(each.index)
+      : ['pending', 'unknown', 'expired', 'refused'].includes(each.state))
+  if (Array.isArray(messages) && messages.length === ids.length && messages.every(isValid)) return messages
+  throw new ClientError(
+    'bad-reply',
+    `${reply.node} did not answer for the messages that it was asked about`,
+    reply,
+  )
+}
+
+type Proofs = AsyncGenerator<[OfBlock, readonly Position[]]>
+
+async function* byBlock(
+  context: OneNode,
+  sets: KnownSets,
+  reply: Reply,
+  finals: readonly Position[],
+): Proofs {
+  const { blocks } = bodyOf<{ readonly blocks: unknown }>(reply, 'blocks')
+  const byHeight = Map.groupBy(finals, ({ height }): number | undefined => height)
+  for (const body of Array.isArray(blocks) ? blocks : []) {
+    const height = heightOfPositionsProof(sets.trust, body)
+    const positions = byHeight.get(height)
+    if (positions === undefined) return
+    byHeight.delete(height)
+    const check = (proof: unknown) => verifyPositions({ trust: sets.trust, proof, positions })
+    const answer = await answerOf(context, sets, { ...reply, body }, check)
+    if (answer !== undefined) yield [answer, positions]
+  }
+}
+
+async function* oneByOne(context: OneNode, sets: KnownSets, finals: readonly Position[]): Proofs {
+  for (const position of finals.slice(0, singleProofsMax)) {
+    const { id, height, index } = position
+    const check = (proof: unknown) => verifyFinality({ trust: sets.trust, proof, id })
+    const answer = await fetchProof(context, sets, { path: messageProofPath(id, { height }) }, check)
+    if (answer?.block.header.height !== height || answer.index !== index) return
+    yield [answer, [position]]
+  }
 }

@@ -1,183 +1,178 @@
-// The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
-import { warnOnce } from '../../util/warn-once.ts'
-import { requireDuration } from '../core/durations.ts'
+// `sendMany`: a stream of `send` calls, read ahead through a bounded window.
+import type { MessageId } from '../../types/index.ts'
 import { type ClientError, cancelled, withOutcome } from '../core/errors.ts'
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import { childOf, unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { type CallOptions, CallSequence, sizeOf } from './call.ts'
-import { listOf, mergedBytesMax } from './submission.ts'
-
-export interface SendOptions {
-  /** Resolve when all messages are final (or can no longer become final), instead of when they are on the node's disk. */
-  readonly isFinalAwaited?: boolean
-  /** Timeout for that wait, in milliseconds. Unlimited by default. */
-  readonly waitTimeoutMs?: number
-  /** Timeout for the whole call: its time in the queue, retries and that wait. In `sendMany`, for each array. Unlimited by
-   *  default. */
-  readonly timeoutMs?: number | undefined
-  /** Ends the call with a ClientError `aborted`. Messages that are not on their way yet are never sent. */
-  readonly signal?: AbortSignal | undefined
-  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all, unless one of them is
-   *  also sent outside the group. A wait for finality then throws. `VerifiedClient.group` proves a group. */
-  readonly isGroup?: boolean
-  /** Called when a node has acknowledged the messages, before waiting for finality. */
-  readonly onAccepted?: () => void
-  /** Wait for an account's quota however long it takes, as `sendMany` does unless the client sets `busyTimeoutMs`.
-   *  Called before each pause beyond that timeout; throw to give up. Concurrent calls may share a request, and then
-   *  the first callback decides for all of them. */
-  readonly onOverQuota?: (error: ClientError) => void
-  /** The HTTP API's name for `isFinalAwaited`. */
-  readonly wait?: boolean | 'final'
-  /** The HTTP API's name for `isGroup`. */
-  readonly group?: boolean
-}
-
-/** A key of the options that `sendMany` passes to `send`, which a subclass may override. */
-const streamKey = Symbol('stream')
-
-const optionNames: OptionNames<SendOptions> = {
-  isFinalAwaited: true,
-  waitTimeoutMs: true,
-  timeoutMs: true,
-  signal: true,
-  isGroup: true,
-  onAccepted: true,
-  onOverQuota: true,
-  wait: true,
-  group: true,
-}
-
-/** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
-export function callOptionsOf(
-  options: SendOptions & { readonly [streamKey]?: CallSequence; readonly opensAt?: unknown },
-  { signal, deadline }: Pick<CallOptions, 'signal' | 'deadline'> = {},
-): CallOptions {
-  const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
-  const isWaitGiven = wait === true || wait === 'final'
-  warnOfUnknown('send', options, optionNames)
-  if (wait !== undefined && (isFinalAwaited ?? isWaitGiven) !== isWaitGiven)
-    warnOnce('send has both "wait" and "isFinalAwaited", and uses the latter')
-  if (group !== undefined && (isGroup ?? group) !== group)
-    warnOnce('send has both "group" and "isGroup", and uses the latter')
-  if (typeof (isGroup ?? group ?? false) !== 'boolean')
-    warnOnce('send ignores "isGroup" and "group" unless they are booleans')
-  const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
-  return {
-    waitTimeoutMs: (isFinalAwaited ?? isWaitGiven) === true ? timeoutMs : undefined,
-    isGroup: (isGroup ?? group) === true,
-    stream: options[streamKey],
-    signal,
-    deadline,
-    onOverQuota: options.onOverQuota,
-    opensAt: options.opensAt,
-  }
-}
+import { duplicateError, isDuplicateError } from './duplicates.ts'
+import { CallSequence, type Entry } from './entry.ts'
+import { requestBytesMax } from './link.ts'
+import {
+  callOptionsOf,
+  type InternalOptions,
+  listOf,
+  oneCallKey,
+  type SendOptions,
+  sequenceKey,
+} from './options.ts'
+import type { Sender } from './sender.ts'
 
 type Messages = readonly OutgoingMessage[]
 type States = readonly MessageState[]
+type Arrays = AsyncIterable<Messages> | Iterable<Messages>
 
-/** The part of `Client` that this uses. */
-interface Sender {
-  readonly nodeCount: number
-  send(messages: Messages, options: SendOptions): Promise<States>
+/** The arrays that are read but not yet yielded may fill a few requests, and there is always room for this many. */
+const readAhead = { arrays: 8, bytes: 4 * requestBytesMax } as const
+/** The memory of a waiting call, and the JSON of a message besides its data. */
+const overheadBytes = { call: 500, message: 80 } as const
+
+interface Call {
+  readonly sent: Promise<States>
+  readonly count: number
+  readonly sizeBytes: number
+  /** Undefined if the array was never queued. */
+  readonly entry: Entry | undefined
 }
 
-/** The window holds the arrays that are read but not yet yielded. It has room for this many per node: more if finality
- *  is awaited, which takes several block times, and in order, where arrays queue for the next request. */
-const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
-/** When arrays are sent in order, the window also has room for a few full requests of small arrays. */
-const windowBytes = 4 * mergedBytesMax
-/** Memory of a waiting call, besides its messages. */
-const callBytes = 500
+/** Reads a source, and makes a call for each of its arrays. */
+class ReadAhead {
+  /** The calls whose results have not been taken. */
+  readonly calls: Call[] = []
+  readonly #iterator: Iterator<Messages> | AsyncIterator<Messages>
+  readonly #sequence: CallSequence
+  readonly #send: (messages: Messages) => Promise<States>
+  #roomBytes: number = readAhead.bytes
+  #source: 'open' | 'pulling' | 'ended' = 'open'
+  #reading: Promise<undefined> | undefined
 
-/** See `Client.sendMany`. */
-export async function* sendMany(
-  client: Sender,
-  arrays: AsyncIterable<Messages> | Iterable<Messages>,
-  {
-    node,
-    isSpread,
-    options,
-  }: { readonly node: string; readonly isSpread: boolean; readonly options: SendOptions },
-): AsyncGenerator<States> {
-  const isAwaited = callOptionsOf(options).waitTimeoutMs !== undefined
-  const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
-  const underWayMax = client.nodeCount * (isSpread ? spread : windowPerNode.ordered)
-  const stream = new CallSequence()
-  // The arrays that have been read ahead end with the call.
-  const call = childOf(options.signal)
-  const onOverQuota = (error: ClientError) => {
-    // Nobody reads the results any more.
-    if (stream.lastCall < 0) throw error
-    options.onOverQuota?.(error)
+  constructor(arrays: Arrays, sequence: CallSequence, send: (messages: Messages) => Promise<States>) {
+    this.#iterator =
+      Symbol.asyncIterator in arrays ? arrays[Symbol.asyncIterator]() : arrays[Symbol.iterator]()
+    this.#sequence = sequence
+    this.#send = send
   }
-  const callOptions = {
-    ...options,
-    signal: call.signal,
-    ...(options.onOverQuota && { onOverQuota }),
-    ...(!isSpread && { [streamKey]: stream }),
+
+  /** Resolves when another array has been read. Undefined if there is no room for one, or none will follow. */
+  read(): Promise<undefined> | undefined {
+    const hasRoom = this.calls.length < readAhead.arrays || this.#roomBytes > 0
+    if (this.#source === 'open' && hasRoom && this.#sequence.lastCall === Infinity)
+      this.#reading = this.#read()
+    return this.#source === 'pulling' ? this.#reading : undefined
   }
-  const underWay: { readonly sent: Promise<States>; readonly sizeBytes: number }[] = []
-  let roomBytes = isSpread ? 0 : windowBytes
-  const iterator = Symbol.asyncIterator in arrays ? arrays[Symbol.asyncIterator]() : arrays[Symbol.iterator]()
-  let source = 'open' as 'open' | 'pulling' | 'ended'
-  /** Resolves to whether there may be more arrays. */
-  const read = async (): Promise<boolean> => {
-    let sent: Promise<States>
-    let sizeBytes: number | undefined
+
+  take(): Call {
+    const call = this.calls.shift() as Call
+    this.#roomBytes += call.sizeBytes
+    return call
+  }
+
+  /** Closes the source, and ignores a failure, which would hide the error that has ended the iteration. */
+  async close(): Promise<void> {
+    if (this.#source === 'ended') return
+    const closed = (async () => this.#iterator.return?.())().catch(() => undefined)
+    // A source that is waiting for its next array closes only afterwards, so that is not awaited.
+    if (this.#source === 'open') await closed
+  }
+
+  async #read(): Promise<undefined> {
+    this.#source = 'pulling'
     try {
-      source = 'pulling'
-      const { done, value } = await iterator.next()
-      source = done === true ? 'ended' : 'open'
-      if (done === true || stream.lastCall < Infinity) return false
+      const { done, value } = await this.#iterator.next()
+      this.#source = done === true ? 'ended' : 'open'
+      if (done === true || this.#sequence.lastCall < Infinity) return undefined
       const messages = listOf(value)
-      sizeBytes = callBytes + sizeOf(messages)
       // A node refuses an empty request.
-      sent = messages.length === 0 ? Promise.resolve([]) : client.send(messages, callOptions)
+      this.#push(messages.length === 0 ? Promise.resolve([]) : this.#send(messages), messages)
     } catch (error) {
-      if (source === 'pulling') source = 'ended'
-      sent = Promise.reject(error)
+      this.#source = 'ended'
+      this.#push(Promise.reject(error), [])
     }
-    // The loop below throws a failure only after yielding all earlier arrays. Until then the failure must not count as
-    // an unhandled rejection.
-    sent.catch(() => undefined)
-    underWay.push({ sent, sizeBytes: sizeBytes ?? 0 })
-    roomBytes -= sizeBytes ?? 0
-    return sizeBytes !== undefined
+    return undefined
   }
-  let reading: Promise<boolean> | undefined
-  let hasMore = true
+
+  #push(sent: Promise<States>, messages: Messages): void {
+    // A failure is thrown only after all earlier arrays are yielded. Until then it must not count as unhandled.
+    sent.catch(() => undefined)
+    const sizeBytes = sizeOf(messages)
+    this.calls.push({ sent, count: messages.length, sizeBytes, entry: this.#sequence.takeLatest() })
+    this.#roomBytes -= sizeBytes
+  }
+}
+
+/** See `Client.sendMany`. @param send `Client.send`, which a subclass may override. */
+export async function* sendMany(
+  sender: Sender,
+  send: (messages: Messages, options: SendOptions) => Promise<States>,
+  arrays: Arrays,
+  options: InternalOptions,
+): AsyncGenerator<States> {
+  callOptionsOf(options)
+  const node = sender.context.nodes[0] ?? ''
+  const sequence = new CallSequence()
+  // The arrays that have been read ahead end with the call.
+  const ended = childOf(options.signal)
+  const callOptions = { ...options, signal: ended.signal, [sequenceKey]: sequence }
+  const source = new ReadAhead(arrays, sequence, (messages) => send(messages, callOptions))
+  const { calls } = source
+  const unsent = (signal: AbortSignal) => withOutcome(cancelled(node, signal), { mayBecomeFinal: false })
+  /** What a retry would repeat, besides `calls`. */
+  let yielded: Pick<Entry, 'ids' | 'since'>[] = []
   try {
-    while (hasMore || underWay.length > 0) {
-      if (hasMore && (underWay.length < underWayMax || roomBytes > 0)) reading ??= read()
+    for (let reading = source.read(); reading !== undefined || calls.length > 0; reading = source.read()) {
       // Only the wait for the source needs `unlessAborted`, because the source may ignore the signal. A pending `send`
       // ends at the signal by itself, and its error says what has become of its messages.
-      const event = await (underWay[0] === undefined
-        ? unlessAborted(reading as Promise<boolean>, options.signal, (signal) =>
-            withOutcome(cancelled(node, signal), { mayBecomeFinal: false }),
-          )
-        : Promise.race([underWay[0].sent, reading].filter((each) => each !== undefined)))
-      if (typeof event === 'boolean') {
-        hasMore = event
-        reading = undefined
-      } else {
-        roomBytes += underWay.shift()?.sizeBytes ?? 0
-        yield event
-      }
+      const states = await (calls[0] === undefined
+        ? unlessAborted(reading, options.signal, unsent)
+        : Promise.race(reading === undefined ? [calls[0].sent] : [calls[0].sent, reading]))
+      if (states === undefined) continue
+      const { entry } = source.take()
+      if (options[oneCallKey] && entry?.plain.length) yielded.push({ ids: entry.ids, since: entry.since })
+      yield states
     }
+    yielded = []
+  } catch (error) {
+    if (!isDuplicateError(error)) throw error
+    sequence.lastCall = -1
+    yielded = []
+    throw await allDuplicatesOf(node, calls.splice(0), sender)
   } finally {
-    stream.lastCall = -1
-    call.abort()
-    // A source that is waiting for its next array closes only afterwards, so that is not awaited.
-    if (source === 'open') await close(iterator)
-    else if (source === 'pulling') void close(iterator)
+    sequence.lastCall = -1
+    ended.abort()
+    for (const each of yielded) sender.queue.remember(each)
+    for (const { entry } of calls) if (entry?.isAcknowledged) sender.queue.remember(entry)
+    await source.close()
   }
 }
 
-/** Closes the source and ignores a failure, which would hide the error that has ended the iteration. */
-async function close(iterator: Iterator<unknown> | AsyncIterator<unknown>): Promise<void> {
-  try {
-    await iterator.return?.()
-  } catch {}
+/** Approximate size in memory. Accepts invalid messages. */
+function sizeOf(messages: Messages): number {
+  const sizeOfOne = (message: OutgoingMessage) =>
+    ((message?.data?.length ?? 0) * 4) / 3 + overheadBytes.message
+  return messages.reduce<number>((sum, message) => sum + sizeOfOne(message), overheadBytes.call)
+}
+
+/** One error for the arrays that were read, of which the first has a duplicate. Later ones may be on their way already, so
+ *  it waits for their results. The others are withdrawn. */
+async function allDuplicatesOf(
+  node: string,
+  calls: readonly Call[],
+  { queue }: Sender,
+): Promise<ClientError> {
+  for (const { entry } of calls) if (entry?.copies === 0) queue.fail(entry, new Error('withdrawn'))
+  const outcome = { duplicates: [] as number[], stored: [] as number[], ids: [] as MessageId[] }
+  let start = 0
+  for (const { sent, count, entry } of calls) {
+    const error: unknown = await sent.then(
+      () => undefined,
+      (thrown: unknown) => thrown,
+    )
+    const own = isDuplicateError(error) ? error : undefined
+    for (const at of own?.duplicates ?? []) outcome.duplicates.push(start + at)
+    // An array whose outcome is unknown counts as stored, so that nobody sends it again with new timestamps.
+    for (const at of own?.stored ?? (entry?.copies ? entry.ids.keys() : [])) {
+      outcome.stored.push(start + at)
+      outcome.ids.push(entry?.states[at]?.id as MessageId)
+    }
+    start += count
+  }
+  return duplicateError(node, outcome)
 }

@@ -124,7 +124,8 @@ export class Submissions {
     if (areAdjacent(positions)) return accepted(ids, known)
     const name = ids.join()
     const underWay = this.#groups.get(name)
-    if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()
+    if (underWay !== undefined)
+      return (await underWay) ? accepted(ids, known) : { ...this.#shareFull(), stored: [] }
     // The checks below see only batches.
     this.#publishLog()
     // That batch may not be on disk yet.
@@ -155,7 +156,7 @@ export class Submissions {
     this.#groups.set(name, isCollected)
     const isAccepted = await isCollected
     this.#groups.delete(name)
-    return isAccepted ? accepted(ids, new Set()) : this.#shareFull()
+    return isAccepted ? accepted(ids, isNew ? new Set() : known) : { ...this.#shareFull(), stored: [] }
   }
 
   /** Call when a block is final and the pool has been updated. */

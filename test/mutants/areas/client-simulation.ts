@@ -3,38 +3,6 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
-    name: 'first-post-goes-to-an-unknown-chain',
-    patch: {
-      file: 'client/writing/destination.ts',
-      from: '!this.#isIdentified && isUnseen(context)',
-      to: 'false',
-    },
-    killedBy: 'a simulated client does not fail over to another chain',
-  },
-  {
-    name: 'post-names-no-chain',
-    patch: { file: 'client/core/exchange.ts', from: '...(chain && { [chainHeader]: chain }), ', to: '' },
-    killedBy: 'a simulated client posts nothing to another chain behind its load balancer',
-  },
-  {
-    name: 'unordered-post-names-no-node',
-    patch: {
-      file: 'client/writing/destination.ts',
-      from: 'submission, endpoints.of(node).nodeId',
-      to: 'submission, undefined',
-    },
-    killedBy: 'a simulated client that spreads its load notices an old node of another chain',
-  },
-  {
-    name: 'foreign-response-shows-a-balancer',
-    patch: {
-      file: 'client/writing/destination.ts',
-      from: 'endpoints.of(node).hasHadSeveralNodes && ',
-      to: '',
-    },
-    killedBy: 'a simulated client does not take an address for a load balancer',
-  },
-  {
     name: 'busy-node-has-its-own-deadline',
     patch: {
       file: 'client/core/requests.ts',
@@ -51,27 +19,6 @@ export default [
       to: 'return',
     },
     killedBy: 'a simulated client replaces a dead HTTP/2 connection',
-  },
-  {
-    name: 'resend-binds-no-node',
-    patch: [
-      {
-        file: 'client/writing/destination.ts',
-        from: 'const { reply } = await this.#post(context, submission)',
-        to: 'await submitTo(context, submission, undefined); const reply = { nodeId: this.#nodeId }',
-      },
-      {
-        file: 'client/writing/destination.ts',
-        from: 'submission, endpoints.of(node).nodeId',
-        to: 'submission, undefined',
-      },
-    ],
-    killedBy: 'a simulated client keeps its order when it fails over to a load balancer',
-  },
-  {
-    name: 'arrays-outlive-send-many',
-    patch: { file: 'client/writing/send-many.ts', from: 'call.abort()', to: '' },
-    killedBy: 'a simulated sendMany that fails leaves none of its later arrays running',
   },
   {
     name: 'other-chain-is-reported-for-each-status',

@@ -170,15 +170,6 @@ export default [
     killedBy: 'a node that fills a slow line without end is overtaken',
   },
   {
-    name: 'balanced-writer-overtakes',
-    patch: {
-      file: 'client/writing/destination.ts',
-      from: 'submitTo(context, submission, this.#nodeId)',
-      to: 'submitTo(context, submission, undefined)',
-    },
-    killedBy: 'a writer stays with the node of a balancer',
-  },
-  {
     name: 'any-block-ends-hold',
     patch: { file: 'api/block-waits.ts', from: 'hasMatch(all, selection) && resolve()', to: 'resolve()' },
     killedBy: 'holds a request until a block has a message of its namespace',
@@ -202,14 +193,5 @@ export default [
     name: 'lag-by-one-node',
     patch: { file: 'client/consumer/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
     killedBy: 'a node has one second to report more than a stale one',
-  },
-  {
-    name: 'acknowledgement-unchecked',
-    patch: {
-      file: 'client/writing/submission.ts',
-      from: 'if (!submission.withReceipt) requireIds',
-      to: 'if (false) requireIds',
-    },
-    killedBy: 'an acknowledgement counts only with the ids of the messages',
   },
 ] satisfies Mutant[]

@@ -26,41 +26,9 @@ export default [
     killedBy: 'a refusal that later blocks may overturn',
   },
   {
-    name: 'refused-resend-is-dropped-in-silence',
-    patch: {
-      file: 'client/writing/resend.ts',
-      from: ' giveUp(context, resending, messages, error.message)',
-      to: '',
-    },
-    killedBy: 'a failover reports messages that have expired, or that the next node refuses',
-  },
-  {
     name: 'lagging-pruning-node-acknowledges',
     patch: { file: 'node/api/admit-write.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
     killedBy: 'a node that may skip blocks acknowledges only near the tip',
-  },
-  {
-    name: 'since-keeps-an-abandoned-height',
-    patch: {
-      file: 'client/core/next-heights.ts',
-      from: 'if (isValid) this.#latest = height',
-      to: 'this.#latest = height = Math.max(height || 1, this.#latest ?? 1)',
-    },
-    killedBy: 'a simulated message that a follower takes after a rollback',
-  },
-  {
-    name: 'evicted-message-keeps-an-abandoned-height',
-    patch: { file: 'client/writing/sent-log.ts', from: 'of this.#evictedCopies)', to: 'of [])' },
-    killedBy: 'an evicted message is resent, unless a status has shown a rollback',
-  },
-  {
-    name: 'group-resent-in-part',
-    patch: {
-      file: 'client/writing/resend.ts',
-      from: 'isGroup && open.length > 0 ? messages : open',
-      to: 'open',
-    },
-    killedBy: 'a group is resent whole after a rollback',
   },
   {
     name: 'since-may-be-a-time',

@@ -41,9 +41,4 @@ export default [
     patch: { file: 'node/health/sync-status.ts', from: ' || isRecovering ?', to: ' ?' },
     killedBy: 'the sync status follows from the facts',
   },
-  {
-    name: 'lost-response-repeated-eras-later',
-    patch: { file: 'client/writing/submission.ts', from: 'hasSince ? Math', to: 'false ? Math' },
-    killedBy: 'a request whose response was lost an era ago',
-  },
 ] satisfies Mutant[]

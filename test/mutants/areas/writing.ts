@@ -71,46 +71,4 @@ export default [
     },
     killedBy: 'a node that stops publishes its log',
   },
-  {
-    name: 'call-overtakes-side-queue',
-    patch: {
-      file: 'client/writing/producer.ts',
-      from: ' || call.keys.some((key) => this.#sideQueues.has(key))',
-      to: '',
-    },
-    killedBy: 'whatever is refused, throttled or slow, every call settles',
-  },
-  {
-    name: 'refusal-fails-all-sharers',
-    patch: {
-      file: 'client/writing/producer.ts',
-      from: 'isRefusal(each) || ',
-      to: '',
-    },
-    killedBy: 'an invalid or forbidden message fails only its own call',
-  },
-  {
-    name: 'quota-fails-all-sharers',
-    patch: { file: 'client/writing/producer.ts', from: ' || each instanceof OverQuota', to: '' },
-    killedBy: 'calls that the quota covers are accepted',
-  },
-  {
-    name: 'unencodable-call-fails-sharers',
-    patch: { file: 'client/writing/call.ts', from: 'return this.reject(error)', to: 'throw error' },
-    killedBy: 'a message that cannot be encoded fails only its own call',
-  },
-  {
-    name: 'empty-group-sent',
-    patch: {
-      file: 'client/writing/send-many.ts',
-      from: 'messages.length === 0 ? Promise.resolve([]) : ',
-      to: '',
-    },
-    killedBy: 'an empty group does not end sendMany',
-  },
-  {
-    name: 'side-queue-keeps-namespaces',
-    patch: { file: 'client/writing/producer.ts', from: 'this.#release(request.calls, queue)', to: '' },
-    killedBy: 'a call with two namespaces does not tie one to the other afterwards',
-  },
 ] satisfies Mutant[]

@@ -133,22 +133,13 @@ const addressFaults: Record<AddressFault, (address: Address, tools: Tools) => He
     interfere(address, (request, receiver, pass) => (request.body ? respond(receiver, 413) : pass(receiver))),
   'proxy-502': (address) => interfere(address, (_, receiver) => respond(receiver, 502)),
   'proxy-503': sometimes((_, receiver) => respond(receiver, 503)),
-  redirect: (address, { scenario, random }) => {
-    // No client can keep an old node behind a redirect from storing its messages, also where it has taken over an address.
-    const isForeign = (name: string) =>
-      name === 'foreign' ||
-      scenario.faults.some((fault) => fault.kind === 'other-chain' && fault.address === name)
-    const targets = (['node0', 'node1', 'foreign'] as const)
-      .filter((name) => !(scenario.isForeignOld && isForeign(name)))
-      .map(originOf)
-    if (targets.length === 0) return nothing
+  redirect: (address, { random }) => {
+    const targets = (['node0', 'node1', 'foreign'] as const).map(originOf)
     const [status, target] = [random.pick([301, 307, 308]), random.pick(targets)]
     return interfere(address, ({ path }, receiver) => respond(receiver, status, { location: target + path }))
   },
-  'other-chain': (address, { scenario, world }) => {
+  'other-chain': (address, { world }) => {
     const isBalancer = address === world.address('balancer')
-    // No client can keep an old node behind a load balancer from storing its messages.
-    if (isBalancer && scenario.isForeignOld) return nothing
     const change = (apply: () => unknown) => {
       apply()
       if (!isBalancer) address.resetConnections()

@@ -82,7 +82,6 @@ function scenarioOf(seed: number, random: Random): Scenario {
     },
     balancer: { nodes: [1, 2], balancing: 'round-robin' },
     oldNodes: [],
-    isForeignOld: false,
     hasTokens: false,
     endsIdle: false,
     faults,

@@ -64,7 +64,6 @@ export function generateScenario(seed: number): Scenario {
     },
     balancer,
     oldNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
-    isForeignOld: random.chance(0.3),
     hasTokens,
     endsIdle: random.chance(0.1),
     faults,

@@ -15,7 +15,7 @@ interface HostOptions {
   readonly chain: Chain
   readonly node: SimulatedNode
   readonly peerId: PeerId
-  /** Like release 0.4.0, it ignores the chain that a request names, refuses `since` in a POST, and keeps its id when it restarts. */
+  /** Like release 0.9.0, it gives no tickets. */
   readonly isOld: boolean
 }
 
@@ -131,11 +131,10 @@ export class Host {
 
   /** HTTP/1.0, whose responses are not chunked. */
   #textOf({ method, path, headers, body = '' }: HttpRequest): string {
-    const lines = Object.entries({ ...headers, 'content-length': Buffer.byteLength(body) })
-      .filter(([name]) => !(this.#options.isOld && name === 'diseq-genesis-hash'))
-      .map(([name, value]) => `${name}: ${value}\r\n`)
-    const target = this.#options.isOld && method === 'POST' ? path.replace('since=', 'unknown=') : path
-    return `${method} ${target} HTTP/1.0\r\n${lines.join('')}\r\n${body}`
+    const lines = Object.entries({ ...headers, 'content-length': Buffer.byteLength(body) }).map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    )
+    return `${method} ${path} HTTP/1.0\r\n${lines.join('')}\r\n${body}`
   }
 }
 
@@ -147,7 +146,7 @@ function readHead(bytes: Buffer, receiver: Receiver, isOld: boolean): Buffer {
     const colon = line.indexOf(':')
     return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()]
   })
-  const known = headers.filter(([name]) => !(isOld && name === 'diseq-instance'))
+  const known = headers.filter(([name]) => !(isOld && ['diseq-ticket', 'diseq-settled'].includes(name ?? '')))
   receiver.head(Number(first.split(' ')[1]), Object.fromEntries(known))
   return bytes.subarray(end + 4)
 }

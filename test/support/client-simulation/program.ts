@@ -11,6 +11,8 @@ import { originOf, type World } from './world.ts'
 
 /** Timers are rounded up. */
 const slackMs = 2
+/** A sender may have to wait for a silent request, and then for a stalled link to be replaced. */
+const restMaxMs = 200_000
 
 export interface Call {
   readonly signal: AbortSignal
@@ -29,12 +31,14 @@ export class Program {
   readonly #reported = new Set<string>()
   readonly #thrown = new Set<string>()
   readonly #context: Context
+  readonly #isSender: boolean
   readonly #calls = new Set<{ readonly title: string }>()
 
   constructor(plan: ProgramPlan, scenario: WorldPlan, world: World, context: Context) {
     const { name, addresses, transport, timeoutMs } = plan
     this.name = name
     this.#context = context
+    this.#isSender = 'fanout' in plan
     const random = Random.stream(scenario.seed, name)
     const isHttp2 = transport === 'http2'
     this.network = new SimulatedFetch({ name, isHttp2, addresses: world.addresses, random, context })
@@ -111,11 +115,24 @@ export class Program {
     this.#context.violate(check, `${this.name}: ${text}`)
   }
 
+  /** Call once nothing is left to send. The client must come to rest. */
+  async checkAtRest(): Promise<void> {
+    const { clock } = this.#context
+    for (const endMs = clock.nowMs + restMaxMs; this.#work.length > 0 && clock.nowMs < endMs; )
+      await clock.sleep(500)
+    if (this.#work.length > 0)
+      this.violate('leftovers', `with nothing to send, it still has ${this.#work.join(', ')}`)
+  }
+
+  get #work(): string[] {
+    return [...this.network.openRequests, ...this.#context.clock.timersOf(this.name)]
+  }
+
   #checkLeftovers(title: string, signal: AbortSignal): void {
     if (this.#calls.size > 0) return
     const left = [
-      ...this.network.openRequests,
-      ...this.#context.clock.timersOf(this.name),
+      // A sender goes on working for the messages in its queue.
+      ...(this.#isSender ? [] : this.#work),
       ...getEventListeners(signal, 'abort').map(() => 'a listener of its signal'),
     ]
     if (left.length > 0) this.violate('leftovers', `the last call, ${title}, has left ${left.join(', ')}`)

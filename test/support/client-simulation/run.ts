@@ -1,7 +1,7 @@
 // Runs a scenario: the real client and consumer, against the real routes over simulated replicas, in virtual time. The
 // same scenario gives the same run.
 import { checkFailover, checkOrder, checkPositions, checkStored } from './checks.ts'
-import { runAs } from './clock.ts'
+import { world as outside, runAs } from './clock.ts'
 import { scheduleFaults } from './faults.ts'
 import type { Context, Failure } from './history.ts'
 import { Reader } from './reader.ts'
@@ -67,6 +67,7 @@ async function play(cast: Cast): Promise<number> {
   if (scenario.endsIdle) await watchIdle(cast)
   runAs(reader.plan.name, () => reader.stop())
   await reading
+  await runAs(outside, () => writer.program.checkAtRest())
   checkStored(writer, world)
   checkPositions(writer, world)
   checkOrder(writer, scenario, world)

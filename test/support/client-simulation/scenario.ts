@@ -108,10 +108,8 @@ export interface WorldPlan {
   readonly seed: number
   readonly chain: ChainPlan
   readonly balancer: { readonly nodes: readonly number[]; readonly balancing: Balancing }
-  /** Nodes that behave like release 0.4.0, in that they ignore the chain that a request names. */
+  /** Nodes that behave like release 0.9.0, in that they give no tickets. */
   readonly oldNodes: readonly number[]
-  /** An old foreign node has another id than the chain's nodes, and never joins the load balancer. */
-  readonly isForeignOld: boolean
   readonly hasTokens: boolean
   readonly faults: readonly Fault[]
 }

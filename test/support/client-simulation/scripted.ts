@@ -18,7 +18,6 @@ export async function passes({ chain, writer, reader, ...script }: Script): Prom
     seed,
     balancer: { nodes: [1, 2], balancing: 'round-robin' },
     oldNodes: [],
-    isForeignOld: false,
     hasTokens: false,
     endsIdle: false,
     faults,

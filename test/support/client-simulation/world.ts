@@ -23,7 +23,7 @@ export class World {
   token: string | undefined
 
   constructor(scenario: WorldPlan, context: Context) {
-    const { seed, balancer, oldNodes, isForeignOld } = scenario
+    const { seed, balancer, oldNodes } = scenario
     this.chain = new Chain(scenario.chain, context)
     const alone = {
       seed: -seed - 1,
@@ -41,13 +41,13 @@ export class World {
     const [node] = this.foreignChain.nodes
     assert(node !== undefined, 'the foreign chain has a node')
     // A network that is made again from the same keys has the same node ids.
-    const peerId = peerIdOfNode(isForeignOld ? this.hosts.length : 0)
+    const peerId = peerIdOfNode(0)
     this.foreignHost = new Host({
       name: 'foreign',
       chain: this.foreignChain,
       node,
       peerId,
-      isOld: isForeignOld,
+      isOld: false,
     })
     this.foreignChain.onChange = () => this.foreignHost.noteChange()
     const random = Random.stream(seed, 'balancer')

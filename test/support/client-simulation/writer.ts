@@ -100,8 +100,7 @@ export class Writer {
       const isLast = ++acceptedCount === sizes.length
       limit('its waitTimeoutMs', given.waitTimeoutMs, isLast ? waitMinMs : Infinity)
     }
-    // The timeout of `sendMany` is for each array, and with `isSpread` it may read them one by one.
-    limit('its timeoutMs', given.timeoutMs, this.plan.isSpread ? sizes.length * (given.timeoutMs ?? 0) : 0)
+    limit('its timeoutMs', given.timeoutMs)
     const options = { ...given, signal, onAccepted }
     try {
       if (kind === 'send') settle(await this.#client.send(arrays.flat(), options))

@@ -34,23 +34,13 @@ function reporting(state: string): FakeNode {
   })
 }
 
-test('a writer stays with the node of a balancer that has acknowledged its first message', async () => {
+test('a writer stays with the node of a balancer that has answered its handshake', async () => {
   const { log, options } = balancerOf([new FakeNode(), new FakeNode()])
   const client = new Client(options)
   for (const text of ['one', 'two', 'three']) await client.send(aMessage(text))
   assert.deepEqual(
     log.map((line) => line.replace(' /v1/messages', '')),
-    ['0 202', '1 412', '0 202', '1 412', '0 202'],
-  )
-})
-
-test('a writer that spreads its messages takes any node of a balancer, after one refusal', async () => {
-  const { log, options } = balancerOf([new FakeNode(), new FakeNode()])
-  const client = new Client({ ...options, isSpread: true })
-  for (const text of ['one', 'two', 'three', 'four']) await client.send(aMessage(text))
-  assert.deepEqual(
-    log.map((line) => line.replace(' /v1/messages', '')),
-    ['0 202', '1 412', '0 202', '1 202', '0 202'],
+    ['0 /v1/status 200', '1 412', '0 202', '1 412', '0 202', '1 412', '0 202'],
   )
 })
 

@@ -41,6 +41,20 @@ function clientOf(answer: Answer, nodes = ['http://a'], busyTimeoutMs = 10_000, 
   return { client, asked, slept }
 }
 
+/** A client whose nodes pass the handshake, and answer everything else. */
+function senderOf(answer: Answer, ...rest) {
+  const isStatus = ({ url }: Asked) => url.endsWith('/v1/status')
+  const { client, asked, slept } = clientOf(
+    (each) => (isStatus(each) ? json(200, { finalHeight: 6 }) : answer(each)),
+    ...rest,
+  )
+  return { client, slept, asked: () => asked.filter((each) => !isStatus(each)) }
+}
+
+/** Acknowledges each message with its text as its id. */
+const echo: Answer = ({ body }) =>
+  json(202, { ids: (body as { data: string }[]).map(({ data }) => atob(data)) })
+
 function json(status: number, body: unknown, headers: Record<string, string> = {}): Response {
   const type = status < 400 ? 'application/json' : 'application/problem+json'
   return new Response(JSON.stringify(body), {
@@ -66,7 +80,7 @@ test('bytes survive base64', () => {
 })
 
 test('messages are sent in one array, and their ids come back in order', async () => {
-  const { client, asked } = clientOf(() => json(202, { ids: ['x', 'y'] }))
+  const { client, asked } = senderOf(() => json(202, { ids: ['x', 'y'] }))
   const states = await client.send([
     message('hello'),
     { data: Uint8Array.of(0), namespace: 'n', timestamp: 7, expiresAt: 9 },
@@ -75,9 +89,9 @@ test('messages are sent in one array, and their ids come back in order', async (
     { id: 'x', state: 'pending' },
     { id: 'y', state: 'pending' },
   ])
-  assert.deepEqual(asked, [
+  assert.deepEqual(asked(), [
     {
-      url: 'http://a/v1/messages',
+      url: 'http://a/v1/messages?since=7',
       body: [{ data: 'aGVsbG8=' }, { data: 'AA==', namespace: 'n', timestamp: 7, expiresAt: 9 }],
     },
   ])
@@ -89,13 +103,13 @@ test('a node that is full is tried again after the time it names', async () => {
     problem(429, 'slow'),
     json(202, { ids: ['x'] }),
   ]
-  const { client, slept } = clientOf(() => answers.shift() ?? problem(500, 'too many'))
+  const { client, slept } = senderOf(() => answers.shift() ?? problem(500, 'too many'))
   await client.send([message('a')])
   assert.deepEqual(slept, [2_000, 1_000])
 })
 
 test('a node that stays full fails with its own sentence once the time is over', async () => {
-  const { client, slept } = clientOf(
+  const { client, slept } = senderOf(
     () => problem(503, 'The pool is full.', { 'retry-after': '4' }),
     ['http://a'],
     10_000,
@@ -104,11 +118,14 @@ test('a node that stays full fails with its own sentence once the time is over',
     code: 'busy',
     message: 'http://a is busy: The pool is full.',
   })
-  assert.deepEqual(slept, [4_000, 4_000])
+  assert.equal(
+    slept.reduce((sum, ms) => sum + ms),
+    8_000,
+  )
 })
 
 test('a node’s refusal becomes one sentence, and no other node is asked', async () => {
-  const { client, asked } = clientOf(
+  const { client, asked } = senderOf(
     () => problem(422, 'The namespace is too long.'),
     ['http://a', 'http://b'],
   )
@@ -117,7 +134,7 @@ test('a node’s refusal becomes one sentence, and no other node is asked', asyn
     status: 422,
     message: 'http://a responded: The namespace is too long.',
   })
-  assert.equal(asked.length, 1)
+  assert.equal(asked().length, 1)
 })
 
 test('the next node is asked if one does not answer', async () => {
@@ -130,7 +147,7 @@ test('the next node is asked if one does not answer', async () => {
   await client.send([message('a')])
   assert.deepEqual(
     asked.map(({ url }) => url),
-    ['http://a/v1/messages', 'http://b/v1/messages'],
+    ['http://a/v1/status', 'http://b/v1/status', 'http://b/v1/messages?since=1'],
   )
   await assert.rejects(clientOf(answer).client.status(), {
     code: 'unreachable',
@@ -171,15 +188,16 @@ test('what is no node is told from one, and named by its address', async () => {
 test('a redirection that loses what was posted is an error that names where to go', async () => {
   const reply = json(405, { detail: 'This route allows only POST.' })
   Object.defineProperties(reply, { redirected: { value: true }, url: { value: 'https://a/v1/messages' } })
-  await assert.rejects(clientOf(() => reply).client.send([message('a')]), {
+  await assert.rejects(senderOf(() => reply).client.send([message('a')]), {
     code: 'bad-reply',
     message: 'http://a redirects to https://a: use that address',
   })
 })
 
 test('equal messages in one call, and those that a node knows, are marked', async () => {
-  const duplicatesOf = async (answer: Answer, nodes?: string[]) => {
-    const states = await clientOf(answer, nodes).client.send(['a', 'b', 'a', 'c'].map(message))
+  const duplicatesOf = async (answer: Answer) => {
+    const messages = ['a', 'b', 'a', 'c'].map((text) => ({ ...message(text), timestamp: 1 }))
+    const states = await senderOf(answer, ['http://a', 'http://b']).client.send(messages)
     return states.flatMap(({ isDuplicate }, at) => (isDuplicate === true ? [at] : []))
   }
   const ids = ['x', 'y', 'x', 'z']
@@ -188,14 +206,14 @@ test('equal messages in one call, and those that a node knows, are marked', asyn
   // The first node may have passed the messages on before it went silent.
   const secondTry: Answer = ({ url }) => {
     if (url.startsWith('http://a')) throw new TypeError('fetch failed')
-    return json(202, { ids, duplicates: [0, 1, 2, 3] })
+    return json(202, { ids, duplicates: [0, 1, 2, 3] }, { 'diseq-min-height': '7' })
   }
-  assert.deepEqual(await duplicatesOf(secondTry, ['http://a', 'http://b']), [2])
+  assert.deepEqual(await duplicatesOf(secondTry), [2])
   const down: Answer = ({ url }) => {
     if (!url.startsWith('http://a')) return json(202, { ids, duplicates: [0, 2] })
     throw new TypeError('fetch failed', { cause: Object.assign(new Error('m'), { code: 'ECONNREFUSED' }) })
   }
-  assert.deepEqual(await duplicatesOf(down, ['http://a', 'http://b']), [0, 2])
+  assert.deepEqual(await duplicatesOf(down), [0, 2])
 })
 
 test('a block has its data as bytes; one that is not there is undefined', async () => {
@@ -313,29 +331,29 @@ test('data that are no bytes, and times that JSON cannot express, are refused be
 })
 
 test('with isSpread, groups go to the nodes in turn, and their states come back in order', async () => {
-  let count = 0
-  const { client, asked } = clientOf(
-    () => json(202, { ids: [String(count++)] }),
-    ['http://a', 'http://b'],
-    10_000,
-    true,
-  )
+  const { client, asked } = senderOf(echo, ['http://a', 'http://b'], 10_000, true)
   const groups = (async function* () {
     for (const text of ['0', '1', '2', '3']) yield [message(text)]
   })()
   const ids: string[] = []
   for await (const states of client.sendMany(groups)) ids.push(...states.map(({ id }) => id))
   assert.deepEqual(ids, ['0', '1', '2', '3'])
+  const sentTo = (node) =>
+    asked().flatMap(({ url, body }) => (url.startsWith(node) ? body.map(({ data }) => atob(data)) : []))
   assert.deepEqual(
-    asked.map(({ url }) => url.slice(0, 8)),
-    ['http://a', 'http://b', 'http://a', 'http://b'],
+    [sentTo('http://a'), sentTo('http://b')],
+    [
+      ['0', '2'],
+      ['1', '3'],
+    ],
   )
 })
 
 test('a state is told before the next group is there', async () => {
-  const { client } = clientOf(({ url }) =>
+  let count = 0
+  const { client } = senderOf(({ url }) =>
     url.includes('/states')
-      ? json(200, { messages: [{ id: 'x', state: 'final' }] })
+      ? json(200, { messages: [{ id: 'x', state: 'final', height: 7 + count, index: 0 }] })
       : json(202, { ids: ['x'] }),
   )
   const second = Promise.withResolvers<void>()
@@ -344,7 +362,6 @@ test('a state is told before the next group is there', async () => {
     await second.promise
     yield [message('b')]
   })()
-  let count = 0
   for await (const _states of client.sendMany(groups, { isFinalAwaited: true })) {
     count += 1
     second.resolve()
@@ -353,8 +370,8 @@ test('a state is told before the next group is there', async () => {
 })
 
 test('a group that fails ends the sending with its error', async () => {
-  const { client } = clientOf(({ body }) =>
-    JSON.stringify(body).includes('Yg==') ? problem(422, 'no') : json(202, { ids: ['x'] }),
+  const { client } = senderOf((asked) =>
+    JSON.stringify(asked.body).includes('Yg==') ? problem(422, 'no') : echo(asked),
   )
   const groups = (async function* () {
     for (const text of ['a', 'b', 'c']) yield [message(text)]

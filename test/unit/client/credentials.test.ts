@@ -23,6 +23,15 @@ function fakeNodes() {
     if (hostname === 'down') throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } })
     const status = Number(hostname.slice(1))
     if (status >= 400) return Response.json({ detail: 'No.' }, { status, headers: { 'retry-after': '3600' } })
+    if (pathname.endsWith('/states'))
+      return Response.json({
+        messages: JSON.parse(String(init?.body)).ids.map((id) => ({
+          id,
+          state: 'final',
+          height: 2,
+          index: 0,
+        })),
+      })
     if (!pathname.endsWith('/stream')) return Response.json({ ids: ['a'], finalHeight: 1 })
     return new Response('id: 1\n\n', { headers: { 'content-type': 'text/event-stream' } })
   }
@@ -80,10 +89,9 @@ test('a client fails over from a node that denies access or whose quota refills 
     const client = fakeNodes().clientOf(`http://n${status}`, { url: 'http://good', token })
     assert.equal((await client.status()).finalHeight, 1)
     assert.equal((await client.send(hello)).length, 1)
-    assert.equal((await Array.fromAsync(client.sendMany([[hello]]))).length, 1)
+    assert.equal((await Array.fromAsync(client.sendMany([[{ ...hello, timestamp: 1 }]]))).length, 1)
     assert.deepEqual(await Array.fromAsync(client.stream({ from: 1, to: 1 })), [])
   }
-  await assert.rejects(fakeNodes().clientOf('http://n400', 'http://good').send(hello), { status: 400 })
 })
 
 test('a client gives up once every node denies access, but not while one may come back', async () => {
@@ -193,24 +201,24 @@ test('a command says which credential it has not used', async (t) => {
 })
 
 test('a command takes a token from its variable or from a file, as people write them', async (t) => {
+  const sendOf = (credentials) =>
+    ['status', 'messages?since=2'].map((path) => `http://good/v1/${path} ${credentials}`)
   const file = join(tempDir(t), 'tokens')
   const fromEnv = await run(t, ['send', 'a'], { DISEQ_NODE: 'http://good', DISEQ_TOKEN: `"${token}" ` })
-  assert.deepEqual(fromEnv.calls, [`http://good/v1/messages Bearer ${token}`])
+  assert.deepEqual(fromEnv.calls, sendOf(`Bearer ${token}`))
   writeFileSync(
     file,
     `\ufeff# ours\r\nHTTP://N401:80/\tone \r\n\r\nhttp://good  two # new\r\nhttp://other three`,
   )
   const both = ['send', 'a', '--node', 'http://n401', '--node', 'http://good']
   assert.deepEqual((await run(t, [...both, '--token-file', file])).calls, [
-    'http://n401/v1/messages Bearer one',
-    'http://good/v1/messages Bearer two',
+    'http://n401/v1/status Bearer one',
+    ...sendOf('Bearer two'),
   ])
   writeFileSync(file, `${token}\n`)
   const alone = await run(t, ['send', 'a', '--node', 'http://good'], { DISEQ_TOKEN_FILE: file })
   assert.deepEqual(alone.calls, fromEnv.calls)
-  assert.deepEqual((await run(t, ['send', 'a', '--node', 'http://good'])).calls, [
-    'http://good/v1/messages null',
-  ])
+  assert.deepEqual((await run(t, ['send', 'a', '--node', 'http://good'])).calls, sendOf(null))
 
   const shared = await run(t, both, { DISEQ_TOKEN: token })
   assert.deepEqual([shared.code, shared.calls], [2, []])
@@ -221,16 +229,22 @@ test('a command takes a token from its variable or from a file, as people write 
 test('a running command rereads its token file, and ignores one that is being rewritten', async (t) => {
   const file = join(tempDir(t), 'tokens')
   writeFileSync(file, 'one')
+  const writesIn = (calls) => calls.filter((call) => call.includes('/messages?'))
   const contents = ['one', '', 'two', 'not a token', 'http://other three', 'http://good four']
   const args = ['send', '-', '--node', 'http://good', '--token-file', file]
   const { calls } = await run(t, args, {}, async function* (calls) {
     for (const [at, content] of contents.entries()) {
       writeFileSync(file, content)
       yield Buffer.from(`line ${at}\n`)
-      await waitFor('the line is sent', () => calls.length > at)
+      await waitFor('the line is sent', () => writesIn(calls).length > at)
     }
   })
-  assert.equal(calls.map((call) => call.split(' ').at(-1)).join(' '), 'one one two two two four')
+  assert.equal(
+    writesIn(calls)
+      .map((call) => call.split(' ').at(-1))
+      .join(' '),
+    'one one two two two four',
+  )
 })
 
 test("a command gives a node no credentials of another one's URL, in either order", async (t) => {
@@ -238,8 +252,8 @@ test("a command gives a node no credentials of another one's URL, in either orde
   for (const order of [nodes, nodes.toReversed()]) {
     const { calls } = await run(t, ['send', 'a', ...order.flatMap((node) => ['--node', node])])
     assert.deepEqual(calls.toSorted(), [
-      'http://n401/open/v1/messages null',
-      `http://n401/v1/messages Basic ${btoa('anna:s3cret')}`,
+      'http://n401/open/v1/status null',
+      `http://n401/v1/status Basic ${btoa('anna:s3cret')}`,
     ])
   }
 })

@@ -66,8 +66,9 @@ test('a response that only trickles fails after ten timeouts', async (t) => {
 })
 
 test('an upload gets the time that a slow line needs, and a small one no more than the timeout', async (t) => {
-  const fetch = (_, { signal }) =>
+  const fetch = (url, { signal }) =>
     new Promise<Response>((resolve, reject) => {
+      if (url.endsWith('/status')) return resolve(Response.json({ finalHeight: 0 }))
       signal.addEventListener('abort', () => reject(signal.reason))
       setTimeout(() => resolve(Response.json({ ids: ['a'] }, { status: 202 })), 3_000)
     })
@@ -75,7 +76,8 @@ test('an upload gets the time that a slow line needs, and a small one no more th
     new Client({ nodes: ['http://a'], fetch, timeoutMs: 1_000 }).send({ data: new Uint8Array(size) })
   assert.deepEqual((await simulate(t, send(50_000))).result, [{ id: 'a', state: 'pending' }])
   const { result, tookMs } = await simulate(t, send(10))
-  assert.deepEqual([result.code, tookMs], ['timeout', 1_100])
+  // The address has just worked, so the request is repeated once on a new connection.
+  assert.deepEqual([result.code, tookMs], ['timeout', 2_200])
 })
 
 /** A client whose nodes share a line of 25 kB/s, and send responses of these sizes. */
@@ -110,7 +112,13 @@ test('a node that fills a slow line without end is overtaken', async (t) => {
 })
 
 test('null is no signal and no timeout, as it is for fetch', async () => {
-  const fetch = async () => Response.json({ ids: ['x'], state: 'final' })
+  const fetch = async () =>
+    Response.json({
+      ids: ['x'],
+      messages: [{ id: 'x', state: 'final', height: 1, index: 0 }],
+      id: 'x',
+      state: 'final',
+    })
   const client = new Client({ nodes: ['http://a'], fetch })
   const [sent] = await client.send({ data: Uint8Array.of(1) }, { signal: null, timeoutMs: null })
   assert.equal((await client.wait(sent.id, { signal: null })).state, 'final')

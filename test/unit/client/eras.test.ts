@@ -144,17 +144,20 @@ test('every method gets from the next node what one has pruned, and says so if n
 })
 
 test('a request that is too old to repeat fails no call that waits behind it', async () => {
-  let nowMs = 0
-  const respond = async (url: unknown) => {
-    if (String(url).endsWith('/status'))
-      return Response.json({ finalHeight: 90_000, firstHeight: 80_000, eraBlocks })
-    if (String(url).includes('/states')) return Response.json({ messages: [{ state: 'unknown' }] })
-    if (nowMs > 0) return Response.json({ ids: ['new'] }, { status: 202 })
-    nowMs += 10_000
+  let finalHeight = 10
+  const respond = async (url: string, { body }) => {
+    const { pathname, searchParams } = new URL(url)
+    if (pathname.endsWith('/status')) return Response.json({ finalHeight })
+    if (pathname.endsWith('/states'))
+      return Response.json({ messages: JSON.parse(body).ids.map((id) => ({ id, state: 'unknown' })) })
+    if (Number(searchParams.get('since')) >= 80_000) return Response.json({ ids: ['new'] }, { status: 202 })
+    if (finalHeight > 10)
+      return Response.json({ type: 'urn:diseq:problem:pruned', minSince: 80_000 }, { status: 410 })
+    finalHeight = 90_000
     return Response.json({}, { status: 502 })
   }
-  const client = new Client({ nodes: ['http://a', 'http://b'], fetch: respond, now: () => nowMs })
+  const client = new Client({ nodes: ['http://a', 'http://b'], fetch: respond })
   const old = client.send([{ namespace: 'a', data: Buffer.from('old') }], { isGroup: true })
   const later = client.send({ namespace: 'a', data: Buffer.from('new') })
-  await Promise.all([assert.rejects(old, { status: 410 }), assert.doesNotReject(later)])
+  await Promise.all([assert.rejects(old, { status: 410, mayBecomeFinal: true }), assert.doesNotReject(later)])
 })

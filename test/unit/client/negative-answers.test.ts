@@ -173,20 +173,22 @@ test("a consumer's lag includes the blocks that its nodes know they lack", async
 })
 
 test("a wait does not take another message's state from a cache for its own", async () => {
-  const cached = { messages: [{ id: early, state: 'final', height: 1, index: 0 }] }
-  let lookups = 0
   const client = new Client({
-    nodes: ['http://forgetful', 'http://cached'],
+    nodes: ['http://cached', 'http://own'],
+    onFailure: () => undefined,
     fetch: async (url) => {
-      const { pathname } = new URL(String(url))
-      if (pathname === '/v1/messages') return Response.json({ ids: ['own'] }, { status: 202 })
-      if (pathname !== '/v1/messages/states')
-        return Response.json({ type: 'urn:diseq:problem:not-found', detail: 'not found' }, { status: 404 })
-      return Response.json(lookups++ === 0 ? cached : { messages: [{ id: 'own', state: 'expired' }] })
+      const { hostname, pathname } = new URL(String(url))
+      if (pathname !== '/v1/messages/states') return Response.json({ ids: ['own'] })
+      const state =
+        hostname === 'own'
+          ? { id: 'own', state: 'expired' }
+          : { id: early, state: 'final', height: 1, index: 0 }
+      return Response.json({ messages: [state] })
     },
   })
-  await client.send([{ data: Uint8Array.of(1) }])
-  assert.deepEqual(await client.wait('own'), { id: 'own', state: 'expired' })
+  assert.deepEqual(await client.send({ data: Uint8Array.of(1) }, { wait: true }), [
+    { id: 'own', state: 'expired' },
+  ])
 })
 
 test('an error whose JSON cannot become a string fails only its own node', async () => {

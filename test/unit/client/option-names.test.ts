@@ -12,7 +12,7 @@ test('the library warns once of each option that it ignores', () => {
     import { exampleGenesisText } from ${urlOf('src/home/examples.ts')}
     console.warn = console.log
     const fetch = async () => Response.json({ ids: ['x'] })
-    const options = { nodes: ['http://a'], fetch, trust: trustGenesis(exampleGenesisText()).value }
+    const options = { nodes: ['http://a'], fetch, repeatsAreRetries: true, trust: trustGenesis(exampleGenesisText()).value }
     const signal = AbortSignal.abort()
     for (const _ of [1, 2]) new Client({ ...options, timeout: 5, absent: undefined })
     const client = new Client(options)

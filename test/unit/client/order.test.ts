@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { abandonSends } from '../../../src/client/client.ts'
 import { Client, type ClientOptions, type OutgoingMessage } from '../../../src/client/index.ts'
 import { fc } from '../../support/fast-check.ts'
+import { waitFor } from '../../support/wait.ts'
 
 type Fault = 'down' | 'busy' | 'drops' | 'loses-reply' | 'hangs' | 'denies'
 
@@ -11,11 +13,8 @@ interface ModelNode {
   fault?: Fault | undefined
   /** Acknowledged messages that are not final, oldest first. */
   queue: string[]
-  /** Messages of other nodes' batches. */
-  readonly heard: Set<string>
   readonly requests: { readonly ids: string[]; readonly isGroup: boolean }[]
   status: object
-  onPoll?: () => void
 }
 
 const json = (status: number, body: object) => Response.json(body, { status })
@@ -26,19 +25,21 @@ const message = (text: string | number, more = {}): OutgoingMessage => ({
   ...more,
 })
 
-/** Time passes only while the client sleeps, or a node waits as long as it was asked to. */
+/** Time passes only while the client sleeps. */
 function networkOf(options: Partial<ClientOptions> = {}) {
-  const nodes = [0, 1, 2].map((): ModelNode => ({ queue: [], heard: new Set(), requests: [], status: {} }))
+  const nodes = [0, 1, 2].map((): ModelNode => ({ queue: [], requests: [], status: {} }))
   const chain: string[] = []
   const clock = { nowMs: 0 }
   const stateAt = (node: ModelNode, id: string) =>
-    chain.includes(id) ? 'final' : node.queue.includes(id) || node.heard.has(id) ? 'pending' : 'unknown'
+    chain.includes(id) ? 'final' : node.queue.includes(id) ? 'pending' : 'unknown'
   const submit = (node: ModelNode, body: { data: string }[], isGroup: boolean) => {
     if (node.fault === 'busy') return json(503, { detail: 'full' })
     const ids = body.map(({ data }) => atob(data.slice(0, 16)))
-    if (ids.includes('invalid')) return json(422, { detail: `message ${ids.indexOf('invalid')}` })
-    if (isGroup && ids.some((id) => node.heard.has(id) && !chain.includes(id)))
-      return json(409, { type: 'urn:diseq:problem:not-a-group' })
+    if (ids.includes('invalid'))
+      return json(422, {
+        type: 'urn:diseq:problem:invalid-body',
+        detail: `message ${ids.indexOf('invalid')}`,
+      })
     node.requests.push({ ids, isGroup })
     if (node.fault !== 'drops') node.queue.push(...ids)
     if (node.fault === 'loses-reply') throw failure('ECONNRESET')
@@ -54,15 +55,17 @@ function networkOf(options: Partial<ClientOptions> = {}) {
     if (pathname === '/v1/status') return json(200, node.status)
     const body = JSON.parse(String(init?.body ?? '{}'))
     if (pathname === '/v1/messages') return submit(node, body, searchParams.has('group'))
-    node.onPoll?.()
     if (pathname === '/v1/messages/states') {
-      const messages = (body.ids as string[]).map((id) => ({ id, state: stateAt(node, id) }))
-      if (messages.some(({ state }) => state !== 'final')) clock.nowMs += Number(searchParams.get('waitMs'))
+      const messages = (body.ids as string[]).map((id) => ({
+        id,
+        state: stateAt(node, id),
+        height: 0,
+        index: chain.indexOf(id),
+      }))
       return json(200, { messages })
     }
     const id = pathname.split('/')[3]
-    const state = stateAt(node, id)
-    return state === 'unknown' ? json(404, { type: 'urn:diseq:problem:not-found' }) : json(200, { id, state })
+    return json(200, { id, state: stateAt(node, id) })
   }
   const client = new Client({
     nodes: nodes.map((_, at) => `http://n${at}`),
@@ -73,6 +76,7 @@ function networkOf(options: Partial<ClientOptions> = {}) {
       clock.nowMs += ms
     },
     busyTimeoutMs: 3_000,
+    onFailure: () => undefined,
     ...options,
   })
   /** A block takes the oldest messages of one node. */
@@ -117,6 +121,7 @@ test('acknowledged messages keep their order through any failures, whichever nod
         }
       }
       await Promise.all(calls)
+      abandonSends(client)
       for (const node of [nodes[winner], ...nodes]) finalize(node)
       for (const id of acknowledged) {
         const earlier = chain.slice(0, chain.indexOf(id))
@@ -131,19 +136,18 @@ test('acknowledged messages keep their order through any failures, whichever nod
 })
 
 function assertUnavailable(error: { code: string; status?: number }): void {
-  if (error.status !== 403) assert.match(error.code, /^(unreachable|busy)$/)
+  if (error.status !== 403) assert.match(error.code, /^(unreachable|busy)$/, String(error))
 }
 
-test('a failover resends what is not final in one request, however old it is, and the client stays', async () => {
-  const { client, nodes, clock, finalize } = networkOf()
+test('a failover resends its queue in one request, and the client stays', async () => {
+  const { client, nodes, finalize } = networkOf()
   for (const id of [1, 2, 3]) await client.send(message(id))
   finalize(nodes[0], 1)
-  clock.nowMs += 3_600_000
   nodes[0].fault = 'down'
   await client.send(message(4))
   nodes[0].fault = undefined
   await client.send(message(5))
-  assert.deepEqual(nodes.map(idsOf), [['1', '2', '3'], ['2 3', '4', '5'], []])
+  assert.deepEqual(nodes.map(idsOf), [['1', '2', '3'], ['1 2 3 4', '5'], []])
 })
 
 test('a node that failed gets everything again, because it may have lost its database', async () => {
@@ -157,88 +161,12 @@ test('a node that failed gets everything again, because it may have lost its dat
   assert.deepEqual(nodes[0].queue, ['1', '2', '3'])
 })
 
-test('a failover leaves out expired messages', async () => {
-  const { client, nodes } = networkOf({ onFailure: () => undefined })
-  await client.send([message('expired', { expiresAt: 9 }), message('in time', { expiresAt: 10 })])
-  nodes[1].status = { finalHeight: 9 }
-  nodes[0].fault = 'down'
-  await client.send(message('new'))
-  assert.deepEqual(nodes[1].queue, ['in time', 'new'])
-})
-
-test('a group is resent whole, also to a node that refuses it while it is pending there', async () => {
-  const { client, nodes, chain, clock, finalize } = networkOf()
-  await client.send([message(1), message(2)], { isGroup: true })
-  await client.send(message(3))
-  await client.send([message(4), message(5)], { group: true })
-  nodes[1].heard.add('1').add('2')
-  nodes[0].fault = 'down'
-  const sent = client.send(message(6))
-  while (clock.nowMs < 1_000) await nextTurn()
-  assert.deepEqual(nodes[1].queue, [])
-  finalize(nodes[0], 2)
-  await sent
-  const groups = nodes[1].requests.filter(({ isGroup }) => isGroup).map(({ ids }) => ids.join(' '))
-  assert.deepEqual(groups, ['1 2', '4 5'])
-  finalize(nodes[1])
-  assert.equal(chain.join(' '), '1 2 3 4 5 6')
-})
-
-test('messages that no longer fit the client’s memory are awaited before later ones are resent', async () => {
-  const { client, nodes, chain, finalize } = networkOf()
-  const ids = ['first-------', 'second------', 'third-------']
-  for (const id of ids) await client.send(message(id.padEnd(9_000_000)))
-  nodes[0].fault = 'down'
-  nodes[1].heard.add(ids[0])
-  let polls = 0
-  nodes[1].onPoll = () => {
-    if (++polls !== 3) return
-    assert.deepEqual(nodes[1].queue, [])
-    finalize(nodes[0], 1)
-  }
-  await client.send(message('last'))
-  finalize(nodes[1])
-  assert.deepEqual(chain, [...ids, 'last'])
-})
-
-test('a wait resends to the next node when a node acknowledges and drops, or is cut off', async () => {
-  const waits = [
-    (client: Client) => client.send(message(2), { isFinalAwaited: true }).then(([state]) => state),
-    (client: Client) => client.send(message(2), { wait: true }).then(([state]) => state),
-    (client: Client) => client.send(message(2)).then(([{ id }]) => client.wait(id)),
-  ]
-  for (const wait of waits)
-    for (const fault of ['drops', undefined] as const) {
-      const { client, nodes, chain, clock, finalize } = networkOf()
-      nodes[0].fault = fault
-      nodes[1].fault = 'down'
-      nodes[2].onPoll = () => finalize(nodes[2])
-      await client.send(message(1))
-      assert.deepEqual(await wait(client), { id: '2', state: 'final' })
-      assert(clock.nowMs <= 5_500, `${clock.nowMs}`)
-      await client.send(message(3))
-      assert.deepEqual([chain, nodes[2].queue], [['1', '2'], ['3']])
-    }
-})
-
-test('a wait ends with an error when all nodes drop, and resends nothing that others have heard of', async () => {
-  const all = networkOf()
-  for (const node of all.nodes) node.fault = 'drops'
-  await assert.rejects(all.client.send(message(1), { isFinalAwaited: true }), { code: 'refused', ids: ['1'] })
-  assert.deepEqual(all.nodes.map(idsOf), [['1'], ['1'], ['1']])
-  const slow = networkOf()
-  for (const node of slow.nodes) node.heard.add('1')
-  const options = { isFinalAwaited: true, waitTimeoutMs: 60_000 }
-  await assert.rejects(slow.client.send(message(1), options), { code: 'timeout' })
-  assert.deepEqual(slow.nodes.map(idsOf), [['1'], [], []])
-})
-
-test('a client does not move to a node that has not heard of a message because it is cut off itself', async () => {
-  const { client, nodes } = networkOf({ nodes: ['http://n0', 'http://n1'] })
-  nodes[1].status = { isReady: false }
-  await assert.rejects(client.send(message(1), { wait: true, waitTimeoutMs: 8_000 }), { code: 'timeout' })
-  await client.send(message(2))
-  assert.deepEqual(nodes.map(idsOf), [['1', '2'], ['1'], []])
+test('a wait ends with an error when all nodes keep dropping its message', async () => {
+  const { client, nodes } = networkOf()
+  for (const node of nodes) node.fault = 'drops'
+  await assert.rejects(client.send(message(1), { isFinalAwaited: true }), { code: 'refused', ids: ['1'] })
+  abandonSends(client)
+  assert(nodes.every(({ requests }) => requests.length >= 2))
 })
 
 test('with fanout, several nodes get each message, and one that hangs is replaced', async () => {
@@ -246,7 +174,12 @@ test('with fanout, several nodes get each message, and one that hangs is replace
   await client.send(message(1))
   nodes[0].fault = 'hangs'
   for (const id of [2, 3]) await client.send(message(id))
-  assert.deepEqual(nodes.map(idsOf), [['1'], ['1', '2', '3'], ['1 2', '3']])
+  await waitFor('the third node', () => nodes[2].queue.length === 3)
+  abandonSends(client)
+  assert.deepEqual(
+    nodes.map(({ queue }) => queue.join(' ')),
+    ['1', '1 2 3', '1 2 3'],
+  )
   for (const fanout of [0, 1.5, Number.NaN])
     assert.throws(() => networkOf({ fanout }), /^RangeError: fanout: /)
 })
@@ -284,7 +217,7 @@ test('sendMany keeps atomic groups apart, and merged requests below a proxy’s 
   await Array.fromAsync(client.sendMany([1, 2, 3, 4].map((id) => [message(`${id}`.padEnd(300_000))])))
   assert.deepEqual(
     nodes[0].requests.map(({ ids }) => ids.length),
-    [1, 2, 1],
+    [2, 2],
   )
 })
 

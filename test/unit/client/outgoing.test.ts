@@ -25,7 +25,12 @@ const opensAt = Date.now() + 3_600_000
 async function aNetwork(t: TestContext) {
   const node = new ChainNode(await provenChain({ validatorCount: 1 }))
   const { trust } = node.chain
-  const options = { nodes: ['http://a'], fetch: fetchOf({ 'http://a': node }), trust }
+  const options = {
+    nodes: ['http://a'],
+    fetch: fetchOf({ 'http://a': node }),
+    trust,
+    repeatsAreRetries: true,
+  }
   const diseq = await connect({ ...options, sender: ann })
   const [client, verified] = [new Client(options), new VerifiedClient(options)]
   const warnings: string[] = []
@@ -42,28 +47,40 @@ async function aNetwork(t: TestContext) {
 
 test('a row with columns of its own is sent, and each column gets one warning', async (t) => {
   const { node, senders, warnings } = await aNetwork(t)
-  const row = {
-    id: 17,
-    data: bytes('a'),
-    nameSpace: 'lot',
-    expires_at: 9,
-    topic: 'lot',
-    date: 1,
-    opens_at: 1,
-  }
-  for (const [, send] of senders) await send({ ...row, absent: undefined, opensAt: null })
+  const row = { id: 17, data: bytes('a'), namespace: 'lot', topic: 'art', date: 1, name: 'a', expired: false }
+  for (const [, send] of senders) await send({ ...row, absent: undefined, opensAt: null, expiry: null })
   assert.equal(node.submissions.length, senders.length)
   assert.deepEqual(
     warnings.map((line) => line.replace(/^diseq: a message has no field |, so that is not sent/g, '')),
-    [
-      '"id"',
-      '"nameSpace" (did you mean namespace?)',
-      '"expires_at" (did you mean expiresAt?)',
-      '"topic" (did you mean namespace?)',
-      '"date"',
-      '"opens_at" (to encrypt a message until a time, use seal, from "diseq/sealed")',
-    ],
+    ['"id"', '"topic"', '"date"', '"name"', '"expired"'],
   )
+})
+
+test('a message with a near miss of a field that it lacks is not sent', async (t) => {
+  const { node, senders } = await aNetwork(t)
+  const hints = {
+    nameSpace: /rename it to namespace/,
+    namspace: /rename it to namespace/,
+    topic: /rename it to namespace/,
+    expires_at: /rename it to expiresAt/,
+    nonce: /rename it to timestamp/,
+    opens_at: /use seal/,
+  }
+  for (const [name, message] of Object.entries(hints))
+    for (const [, send] of senders)
+      await assert.rejects(send({ data: bytes('a'), [name]: 1 }), { name: 'TypeError', message })
+  assert.deepEqual(node.submissions, [])
+})
+
+test('equal signed messages differ, or are refused, if their timestamp is 0', async (t) => {
+  const { diseq } = await aNetwork(t)
+  const [first, second] = await Promise.all([1, 2].map(() => diseq.sign({ ...bid, timestamp: 0 })))
+  assert.notEqual(first.id, second.id)
+  await assert.rejects(
+    diseq.sign({ ...bid, timestamp: 0, expiresAt: 9 }),
+    /^RangeError: timestamp: 0 counts as none/,
+  )
+  await assert.rejects(diseq.sign(first), /^RangeError: the message is signed already/)
 })
 
 /** A row as an ORM returns it, with inherited getters for its columns. */
@@ -155,15 +172,19 @@ test('a signed message that no longer matches its id is not sent', async (t) => 
   assert.deepEqual(warnings, [])
 })
 
-test('a damaged signed message without an id is sent with a warning', async (t) => {
-  const { node, diseq, warnings } = await aNetwork(t)
+test('a damaged signed message is not sent, even without its id', async (t) => {
+  const { node, diseq } = await aNetwork(t)
   const { id: _, ...signed } = await diseq.sign(bid)
-  await diseq.send([signed, { ...signed, expiresAt: undefined }, { ...signed, data: toBase64(signed.data) }])
-  assert.equal(node.waiting.length, 3)
-  assert.deepEqual(
-    warnings.map((line) => line.split(',')[0]),
-    ['diseq: a signed message has lost its expiresAt', "diseq: a signed message's data is encoded as text"],
+  await assert.rejects(
+    diseq.send({ ...signed, expiresAt: undefined }),
+    /^RangeError: expiresAt: .*would skip/,
   )
+  await assert.rejects(
+    diseq.send({ ...signed, data: toBase64(signed.data) }),
+    /^RangeError: data: .*would skip/,
+  )
+  await diseq.send(signed)
+  assert.equal(node.waiting.length, 1)
 })
 
 test("a row's own hash in the field id is no sign of damage", async (t) => {
@@ -226,23 +247,9 @@ test("an error has the node's code, and the index of the message in its own call
   )
 })
 
-test('an error that fails a shared request names a message only for the call that has it', async (t) => {
-  const { node, options } = await aNetwork(t)
-  node.refusal = { kind: 'refused', code: 'not-ready', reason: 'stalled', index: 3 }
-  const client = new Client({ ...options, busyTimeoutMs: 0 })
-  const results = await Promise.allSettled([
-    client.send([bid, bid]),
-    client.send([bid, bid]),
-    client.send(bid),
-  ])
-  assert.deepEqual(
-    results.map(({ reason }) => [reason.problemCode, reason.index]),
-    [undefined, 1, undefined].map((index) => ['not-ready', index]),
-  )
-})
-
 test('a message that expires during the wait is named by its index', async (t) => {
-  const { node, diseq } = await aNetwork(t)
+  const { node, options } = await aNetwork(t)
+  const diseq = await connect({ ...options, trust: undefined })
   const messages = [bid, { ...bid, timestamp: 1 }]
   const [, { id }] = await diseq.send(messages)
   const sending = diseq.send(messages, { wait: 'final' })
@@ -261,7 +268,8 @@ test('a NotSequencedError says whether other messages of its call may be final',
     ['sendMany', ['final', 'expired'], true],
     ['sendMany', ['expired', 'final'], true],
   ] as const) {
-    const { node, diseq } = await aNetwork(t)
+    const { node, options } = await aNetwork(t)
+    const diseq = await connect({ ...options, trust: undefined })
     const messages = states.map((_, timestamp) => ({ ...bid, timestamp }))
     const sent = await diseq.send(messages)
     const sending = diseq[method](messages, { wait: 'final' })

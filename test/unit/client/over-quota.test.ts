@@ -13,7 +13,9 @@ function aClient(options: ClientOptions) {
   const fetch: typeof globalThis.fetch = async (input, init) => {
     const { hostname, pathname } = new URL(String(input))
     if (hostname === 'down') throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } })
-    if (pathname !== '/v1/messages') return Response.json({ messages: [] })
+    if (pathname === '/v1/status') return Response.json({ finalHeight: 0 })
+    const { ids } = JSON.parse(String(init?.body))
+    if (ids !== undefined) return Response.json({ messages: ids.map((id) => ({ id, state: 'pending' })) })
     const type = `urn:diseq:problem:${hostname === 'limited' ? 'rate-limited' : 'over-quota'}`
     const headers = { 'retry-after': String(Math.ceil((clock.dueMs - clock.ms) / 1_000)) }
     if (clock.ms < clock.dueMs) return Response.json({ type, detail: 'Used up.' }, { status: 429, headers })
@@ -35,7 +37,7 @@ test('sendMany waits for a quota that refills later than busyTimeoutMs, and keep
   const { client, accepted, clock } = aClient({ nodes: ['http://full'] })
   await assert.doesNotReject(Array.fromAsync(client.sendMany(groups)))
   assert.deepEqual([accepted, clock.ms], [[0, 1, 2], 2 * hourMs])
-  await assert.rejects(client.send(groups[0] ?? []), { code: 'busy', status: 429 })
+  await assert.rejects(client.send({ data: Uint8Array.of(3) }), { code: 'busy', status: 429 })
 })
 
 test('sendMany waits for a node that lacks quota while the others are down', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { describe, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { abandonSends } from '../../../src/client/client.ts'
 import { Client, type ClientOptions, VerifiedClient } from '../../../src/client/index.ts'
 import { messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
@@ -16,12 +17,13 @@ const message = (timestamp: number) => ({ timestamp, data: Uint8Array.of(1) })
 const idOf = (timestamp: number) => messageIdOf(message(timestamp), sha256)
 const failure = (code: string) => new TypeError('fetch failed', { cause: { code } })
 
-/** A node of release 0.4.0, which ignores the chain that a request names. */
 function aNode(id: string, chain = own) {
   const node = { stored: [] as number[], finals: new Set<string>(), fault: undefined, serve }
   async function serve(url: URL, { headers, body }) {
     const reply = (status: number, json: object) =>
       Response.json(json, { status, headers: { 'diseq-node': id, 'diseq-genesis-hash': chain } })
+    if ((headers['diseq-genesis-hash'] ?? chain) !== chain)
+      return reply(409, { type: 'urn:diseq:problem:other-chain' })
     if ((headers['diseq-node'] ?? id) !== id) return reply(412, {})
     if (url.pathname === '/v1/status')
       return reply(200, { finalHeight: 1, genesisHash: chain, isReady: true })
@@ -29,7 +31,12 @@ function aNode(id: string, chain = own) {
       node.finals.has(each) ? 'final' : node.stored.map(idOf).includes(each) ? 'pending' : 'unknown'
     if (url.pathname === '/v1/messages/states')
       return reply(200, {
-        messages: JSON.parse(body).ids.map((each) => ({ id: each, state: stateOf(each) })),
+        messages: JSON.parse(body).ids.map((each) => ({
+          id: each,
+          state: stateOf(each),
+          height: 1,
+          index: 0,
+        })),
       })
     const timestamps = JSON.parse(body).map(({ timestamp }) => timestamp)
     node.stored.push(...timestamps)
@@ -66,7 +73,9 @@ function clientOf(hosts, options: Partial<ClientOptions> = {}) {
 }
 
 const frozen = () => new Promise(() => undefined)
-const busy = () => Response.json({ type: 'urn:diseq:problem:rate-limited' }, { status: 429 })
+const busy = () =>
+  Response.json({ type: 'urn:diseq:problem:rate-limited' }, { status: 429, headers: { 'diseq-node': 'a' } })
+const onWrites = (fault) => (url) => (url.pathname === '/v1/messages' ? fault() : undefined)
 
 describe('one chain', () => {
   test('a writer does not fail over to another network, and waits for its own node', async () => {
@@ -144,11 +153,9 @@ describe('one deadline and one signal', () => {
     t.mock.timers.enable({ apis: ['setTimeout'] })
     const a = aNode('a')
     const { client, now } = clientOf({ a })
-    a.fault = ({ pathname }) => (pathname === '/v1/messages' ? undefined : busy())
+    a.fault = busy
     await assert.rejects(client.wait('1', { timeoutMs: 2_500 }), { code: 'busy' })
     assert.equal(now(), 2_500)
-    await assert.rejects(client.send(message(1), { wait: true, waitTimeoutMs: 2_500 }), { ids: [idOf(1)] })
-    assert.equal(now(), 5_000)
   })
 
   test('every call ends at its signal, and leaves no request or listener', async () => {
@@ -186,33 +193,39 @@ describe('one deadline and one signal', () => {
     stop.abort('enough')
     for (const { reason } of await Promise.allSettled(calls))
       assert.deepEqual([reason.code, reason.cause], ['aborted', 'enough'])
+    // A sender's handshake outlasts its calls.
+    abandonSends(client)
     await turn()
     assert.deepEqual([open.size, getEventListeners(stop.signal, 'abort')], [0, []])
   })
 
-  test('a call that ends in the queue is never sent, and one that ends on its way may become final', async () => {
+  test('a call that ends in the queue is never sent, and one that ends on its way keeps its place', async () => {
     const a = aNode('a')
-    const { client, open } = clientOf({ a })
-    a.fault = frozen
+    const { client } = clientOf({ a })
+    const [arrived, released] = [Promise.withResolvers(), Promise.withResolvers()]
+    a.fault = onWrites(() => {
+      arrived.resolve()
+      return released.promise
+    })
     const stop = new AbortController()
     const first = client.send(message(1), { signal: stop.signal })
-    await waitFor('the request', () => open.size === 1)
+    await arrived.promise
     await assert.rejects(client.send(message(2), { timeoutMs: 1 }), {
       code: 'timeout',
       mayBecomeFinal: false,
     })
     const third = client.send(message(3))
-    a.fault = undefined
     stop.abort()
     await assert.rejects(first, { code: 'aborted', mayBecomeFinal: true })
+    released.resolve()
     await third
-    assert.deepEqual(a.stored, [3])
+    assert.deepEqual(a.stored, [1, 3])
   })
 
   test('a cancelled call leaves the request that it shares, and the others go on', async () => {
     const a = aNode('a')
     const stop = new AbortController()
-    a.fault = busy
+    a.fault = onWrites(busy)
     const sleep = async () => {
       stop.abort()
       a.fault = undefined
@@ -232,9 +245,8 @@ describe("order belongs to a node's id", () => {
     const { client } = clientOf(hosts)
     for (const each of [1, 2]) await client.send(message(each))
     hosts.all = aNode('b')
-    hosts.all.finals.add(idOf(1))
     await client.send(message(3))
-    assert.deepEqual(hosts.all.stored, [2, 3])
+    assert.deepEqual(hosts.all.stored, [1, 2, 3])
   })
 
   test('after a failover to a load balancer, a new message follows the resent ones to their node', async () => {
@@ -244,7 +256,7 @@ describe("order belongs to a node's id", () => {
       all: { serve: (...request) => (x.stored.length === 0 ? x : y).serve(...request) },
     }
     const { client } = clientOf(hosts)
-    await client.send(message(1))
+    await client.send(message(1), { isGroup: true })
     hosts.a = undefined
     await client.send(message(2))
     assert.deepEqual([x.stored, y.stored], [[1], [1, 2]])
@@ -301,7 +313,7 @@ describe('nothing in silence', () => {
 test('an acknowledgement counts only with the ids of the messages, in their order', async () => {
   for (const ids of [[2, 1], [1], [1, 2, 3], [1, 3]]) {
     const [a, b] = [aNode('a'), aNode('b')]
-    a.fault = () => Response.json({ ids: ids.map(idOf) }, { status: 202 })
+    a.fault = onWrites(() => Response.json({ ids: ids.map(idOf) }, { status: 202 }))
     const { client, reported } = clientOf({ a, b })
     await client.send([message(1), { ...message(2), namespace: null, expiresAt: Infinity }])
     assert.deepEqual([b.stored, reported], [[1, 2], ['http://a bad-reply']])

@@ -1,11 +1,10 @@
-// The `since` of a resend is the lowest height of its acknowledgements, and of every status read meanwhile (protocol CL8).
+// A write's `since` is the block after the anchor at its first attempt (protocol CL8).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Client } from '../../../src/client/index.ts'
-import { Copies, unansweredCopy } from '../../../src/client/writing/copies.ts'
+import { abandonSends, Client } from '../../../src/client/client.ts'
 
 /** A client of one node, which loses its pending messages whenever `instance` changes. */
-function setUp() {
+function setUp(options = {}) {
   const node = { instance: 1, finalHeight: 399, sinces: [] as number[] }
   const fetch = async (address, { body, headers: sent }) => {
     const { pathname, searchParams } = new URL(address)
@@ -23,31 +22,28 @@ function setUp() {
       { status: 202, headers: { ...headers, 'diseq-min-height': `${finalHeight + 1}` } },
     )
   }
-  return { node, client: new Client({ nodes: ['http://a'], fetch }) }
+  return { node, client: new Client({ nodes: ['http://a'], fetch, ...options }) }
 }
 
-for (const [finalHeight, since] of [
-  [2, 3],
-  [450, 400],
-])
-  test(`after a status at block ${finalHeight}, a message acknowledged at 400 is resent since ${since}`, async () => {
-    const { node, client } = setUp()
-    await client.send({ data: Uint8Array.of(1) })
-    node.finalHeight = finalHeight
-    await client.status()
-    Object.assign(node, { instance: 2, finalHeight: 499, sinces: [] })
-    await client.send({ data: Uint8Array.of(2) })
-    assert.deepEqual(node.sinces, [since, 500])
-  })
+test('a first request has a since, and a resend keeps it', async () => {
+  const { node, client } = setUp()
+  await client.send({ data: Uint8Array.of(1) }, { isGroup: true })
+  Object.assign(node, { instance: 2, finalHeight: 499 })
+  await client.send({ data: Uint8Array.of(2) }, { isGroup: true })
+  // The second message has met the old link, whose 412 need not have been the only attempt behind a proxy.
+  assert.deepEqual(node.sinces, [400, 400, 400])
+  await client.send({ data: Uint8Array.of(3) })
+  assert.equal(node.sinces.at(-1), 500)
+})
 
-test('a status leaves no trace once the only request is refused', () => {
-  const [copies, request] = [new Copies(), unansweredCopy(400, 0)]
-  copies.begin(request)
-  copies.noteStatus(3)
-  assert.equal(copies.oldest.height, 3)
-  copies.end(request)
-  assert.equal(copies.mayExist, false)
-  copies.noteStatus(3)
-  copies.begin(request)
-  assert.equal(copies.oldest.height, 400)
+test('a node that is behind the anchor gets no write', async () => {
+  const { node, client } = setUp({ busyTimeoutMs: 0 })
+  await client.send({ data: Uint8Array.of(1) })
+  Object.assign(node, { instance: 2, finalHeight: 398 })
+  await assert.rejects(client.send({ data: Uint8Array.of(2) }), {
+    code: 'busy',
+    message: /lacks final block 399/,
+  })
+  abandonSends(client)
+  assert.deepEqual(node.sinces, [400])
 })

@@ -5,6 +5,7 @@ import { genesisBlock, verifyProof } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { chainOf, idsOf, provenChain, there } from '../../support/proven-chain.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data)
 const bytes = (data: string): Uint8Array => new TextEncoder().encode(data)
@@ -114,7 +115,12 @@ test('a receipt is for the messages that were sent, and no others', async () => 
   const chain = await provenChain()
   const node = new ChainNode(chain)
   const fetch = fetchOf({ 'http://a': node })
-  const client = new VerifiedClient({ trust: chain.trust, nodes: ['http://a'], fetch })
+  const client = new VerifiedClient({
+    trust: chain.trust,
+    nodes: ['http://a'],
+    fetch,
+    repeatsAreRetries: true,
+  })
   const receipt = await client.send([{ data: bytes('x'), namespace: 'a' }, { data: bytes('y') }])
   assert.equal(receipt.ids.length, 2)
   assert.equal(receipt.validator, 0)
@@ -122,7 +128,12 @@ test('a receipt is for the messages that were sent, and no others', async () => 
   node.lie = (json) => json.replace(/"ids":\["[0-9a-f]/, '"ids":["0')
   await assert.rejects(client.send([{ data: bytes('z') }]), { code: 'bad-proof' })
   const nodes = { 'http://down': undefined, 'http://byzantine': node, 'http://b': new ChainNode(chain) }
-  const several = new VerifiedClient({ trust: chain.trust, nodes: Object.keys(nodes), fetch: fetchOf(nodes) })
+  const several = new VerifiedClient({
+    trust: chain.trust,
+    nodes: Object.keys(nodes),
+    fetch: fetchOf(nodes),
+    repeatsAreRetries: true,
+  })
   assert.equal((await several.send([{ data: bytes('z'), timestamp: undefined }])).servedBy, 'http://b')
   // The client stays with that node, so the message reaches no other.
   assert.deepEqual((await several.send({ data: bytes('z') })).duplicates, [0])
@@ -138,18 +149,17 @@ test('a receipt is for the messages that were sent, and no others', async () => 
 test('a wait for a proof resends what a node signed for and dropped, in order', async () => {
   const chain = await provenChain()
   const [dropping, honest] = [new ChainNode(chain), new ChainNode(chain)]
+  dropping.messageStates = async (ids) => ids.map(() => ({ state: 'unknown' }))
   const nodes = { 'http://a': dropping, 'http://b': honest }
-  let nowMs = 0
-  const sleep = async (ms: number) => {
-    nowMs += 4 * ms
-    if (honest.waiting.length > 0) await honest.makeBlock()
-  }
-  const options = { nodes: Object.keys(nodes), fetch: fetchOf(nodes), now: () => nowMs, sleep }
-  const client = new VerifiedClient({ trust: chain.trust, ...options })
+  const client = new VerifiedClient({ trust: chain.trust, nodes: Object.keys(nodes), fetch: fetchOf(nodes) })
   await client.send({ data: bytes('order') })
   const { ids } = await client.send({ data: bytes('cancel') })
-  const { index, message } = await client.wait(ids[0])
-  assert.deepEqual([index, text(message.data), nowMs], [1, 'cancel', 6_000])
+  const waiting = client.wait(ids[0])
+  await waitFor('the resend', () => honest.waiting.length === 2)
+  await honest.makeBlock()
+  honest.finalise()
+  const { index, message } = await waiting
+  assert.deepEqual([index, text(message.data)], [1, 'cancel'])
 })
 
 test('a time in milliseconds as timestamp is refused with the reason', async () => {
@@ -210,13 +220,19 @@ test('a sequencer says which transactions add nothing, and never waits in the ch
   const other = new ChainNode(await chainOf([['rollup']], { seed: 7 }))
   const { trust } = node.chain
   const fetch = fetchOf({ 'http://a': node, 'http://other': other })
-  const sequencer = new NamespaceSequencer({ trust, namespace: 'org/rollup', nodes: ['http://a'], fetch })
+  const sequencer = new NamespaceSequencer({
+    trust,
+    namespace: 'org/rollup',
+    nodes: ['http://a'],
+    fetch,
+    repeatsAreRetries: true,
+  })
   const states = await sequencer.send([bytes('one'), bytes('one')])
   assert.deepEqual(
     states.map(({ isDuplicate }) => isDuplicate),
     [undefined, true],
   )
-  const verified = new VerifiedClient({ trust, nodes: ['http://a'], fetch })
+  const verified = new VerifiedClient({ trust, nodes: ['http://a'], fetch, repeatsAreRetries: true })
   const receipt = await verified.send([
     { data: bytes('one'), namespace: 'org/rollup' },
     { data: bytes('new') },

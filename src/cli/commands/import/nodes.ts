@@ -22,6 +22,7 @@ import { sizeInBatch } from '../../../codec/index.ts'
 import { senderTrustOf } from '../../../home/senders.ts'
 import type { Trust } from '../../../proofs/index.ts'
 import type { Message } from '../../../types/index.ts'
+import { sinceKey } from '../../../client/writing/options.ts'
 import { Failure } from '../../errors.ts'
 import { groupsOf } from '../send/message-input.ts'
 import type { Chain, Position } from './ports.ts'
@@ -40,14 +41,13 @@ export class Nodes implements Chain {
   readonly #context: CallContext
   readonly #verified: VerifiedClient
   readonly #client: Client
-  #since = Infinity
 
   constructor(options: Options) {
     const reach = { nodes: options.nodes, trust: options.trust }
     this.#options = options
     this.#context = callContextOf(reach)
     this.#verified = new VerifiedClient({ ...reach, withSets: false })
-    this.#client = new Client({ ...reach, fetch: (url, init) => fetch(this.#withSince(url), init) })
+    this.#client = new Client(reach)
   }
 
   async messageOf(text: string, timestamp: number, expiresAt: number | undefined): Promise<OutgoingMessage> {
@@ -95,10 +95,11 @@ export class Nodes implements Chain {
   }
 
   async *send(messages: readonly OutgoingMessage[], since: number): AsyncGenerator<readonly Position[]> {
-    this.#since = since
     const options = { isFinalAwaited: true, onOverQuota: this.#options.onOverQuota }
+    // The client dates a write by its own first attempt, but an earlier run may have made one (protocol CL8).
+    const dated = { ...options, [sinceKey]: since }
     try {
-      for await (const states of this.#client.sendMany(groupsOf([messages]), options))
+      for await (const states of this.#client.sendMany(groupsOf([messages]), dated))
         yield states.map(positionOf)
     } catch (error) {
       throw error instanceof ClientError && isPruned(error) ? prunedFailure(since) : error
@@ -135,17 +136,6 @@ export class Nodes implements Chain {
     const known = { height, source: 'the import' }
     const ask = () => provenLatest(this.#context, anchorOf(this.#verified.trust), known)
     return (await retryDuringRestart(this.#context, ask)).height
-  }
-
-  /** The client dates a write by its own first attempt, but an earlier run may have made one (protocol CL8). */
-  #withSince(given: Parameters<typeof fetch>[0]): string {
-    const url = new URL(String(given))
-    if (!url.pathname.endsWith('/v1/messages')) return String(given)
-    url.searchParams.set(
-      'since',
-      String(Math.min(this.#since, Number(url.searchParams.get('since') ?? Infinity))),
-    )
-    return url.href
   }
 }
 

@@ -1,7 +1,14 @@
 // A program that sends, retries and looks up messages through one `Client`, and records what the client tells it.
+import { abandonSends } from '../../../../src/client/client.ts'
 import { messageIdOf } from '../../../../src/codec/index.ts'
 import { sha256 } from '../../../../src/crypto/native/index.ts'
-import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../../src/index.ts'
+import {
+  Client,
+  ClientError,
+  type ClientOptions,
+  type MessageState,
+  type OutgoingMessage,
+} from '../../../../src/index.ts'
 import type { Chain } from '../chain.ts'
 import type { Context } from '../history.ts'
 import { Program } from '../program.ts'
@@ -19,6 +26,7 @@ export interface Outcome {
   readonly kind: Step['kind']
   /** The message that a lookup concerns. */
   readonly index: number
+  readonly connection: number
   readonly start: Moment
   readonly end: Moment
   /** By message. */
@@ -45,12 +53,15 @@ export class Application {
   readonly parcels = new Map<string, Parcel>()
   /** The ids that the client has given up on, and passed to `onFailure`. */
   readonly reported = new Set<string>()
-  readonly #client: Client
+  #client: Client
+  readonly #options: ClientOptions
+  /** How often the application has connected anew. */
+  #connection = 0
   readonly #chain: Chain
   readonly #context: Context
 
   constructor(plan: ApplicationPlan, scenario: DeliveryScenario, world: World, context: Context) {
-    const { fanout, isSpread } = plan
+    const { fanout, isSpread, repeatsAreRetries = true, hasGenesis = false } = plan
     this.plan = plan
     this.program = new Program(plan, scenario, world, context)
     this.#chain = world.chain
@@ -59,8 +70,9 @@ export class Application {
       this.program.noteReport(message)
       for (const id of ids) this.reported.add(id)
     }
-    const genesisHash = world.chain.genesis.hash
-    this.#client = new Client({ ...this.program.options, onFailure, fanout, isSpread, genesisHash })
+    const chain = hasGenesis ? { trust: world.chain.trust } : { genesisHash: world.chain.genesis.hash }
+    this.#options = { ...this.program.options, onFailure, fanout, isSpread, repeatsAreRetries, ...chain }
+    this.#client = new Client(this.#options)
   }
 
   start(): void {
@@ -70,7 +82,7 @@ export class Application {
   async take(step: Omit<Step, 'atMs'>): Promise<Outcome> {
     const { kind, name, index = 0 } = step
     const parcel = this.parcels.get(name) ?? this.#create(step)
-    const start = this.#now()
+    const [start, connection] = [this.#now(), this.#connection]
     let states: Outcome['states'] = []
     const error = await this.program.call(`${kind} ${name}`, async () => {
       states = await this.#call(step, parcel)
@@ -80,13 +92,31 @@ export class Application {
     const outcome = {
       kind,
       index,
+      connection,
       start,
       end: this.#now(),
       states,
       error: error instanceof ClientError ? error : undefined,
     }
     parcel.outcomes.push(outcome)
+    if (/was rolled back/.test(outcome.error?.message ?? '') && connection === this.#connection)
+      await this.#reconnect(outcome.error as ClientError)
     return outcome
+  }
+
+  /** A rollback stops a connection. As the manual says, the application closes it, which names what is not final, and
+   *  opens another. Without a rollback, the nodes were only behind. */
+  async #reconnect({ code, message }: ClientError): Promise<void> {
+    if (this.#chain.abandoned.atMs < 0) {
+      if (code === 'other-chain') this.program.violate('rollback', `there was none, but: ${message}`)
+      return
+    }
+    const client = this.#client
+    this.#client = new Client(this.#options)
+    this.#connection += 1
+    const error = await this.program.call('flush', () => client.flush({ timeoutMs: 0 }))
+    for (const id of (error as ClientError | undefined)?.ids ?? []) this.reported.add(id)
+    abandonSends(client)
   }
 
   async #call(

@@ -29,6 +29,8 @@ type Check = (fate: Fate, evidence: Evidence) => string | undefined
 const checks: Record<string, Check> = {
   once,
   retry,
+  falseRepeat,
+  silentRepeat,
   position,
   expiry,
   refusal,
@@ -80,6 +82,37 @@ function retry({ copies: [first, second], posts }: Fate, { chain }: Evidence): s
   if (first === undefined || second === undefined) return undefined
   const lacksBlock = (post: Post) => post.isPruned || (!post.isHeld && isResetAfter(post, chain))
   return posts.some(lacksBlock) ? undefined : 'but no node that got it had pruned or skipped the first'
+}
+
+/** Neither the client's own resends nor the retry of a failed call may count as a duplicate (protocol CL12). */
+function falseRepeat({ sends }: Fate): string | undefined {
+  const wrong = sends.find(
+    (send) =>
+      send.error?.code === 'duplicate' &&
+      sends.every(
+        (other) =>
+          other === send ||
+          other.start.atMs > send.end.atMs ||
+          (other.end.atMs < send.start.atMs && other.connection === send.connection && hasFailed(other)),
+      ),
+  )
+  return wrong && `but only calls that had failed came before: ${wrong.error?.message}`
+}
+
+/** A message that the connection has seen final is a duplicate at every node that has its block. */
+function silentRepeat({ sends, posts }: Fate, { application }: Evidence): string | undefined {
+  const [first, ...later] = sends
+  const isMissed = posts.some(
+    (post) => post.atMs > (first?.end.atMs ?? 0) && isAccepted(post) && !post.isHeld,
+  )
+  if (application.plan.repeatsAreRetries !== false || first?.states[0]?.state !== 'final' || isMissed)
+    return undefined
+  const isSilent = later.some(({ start, error }) => start.atMs > first.end.atMs && error === undefined)
+  return isSilent && !sends.some(hasFailed) ? 'and a later call with it has succeeded' : undefined
+}
+
+function hasFailed({ error, states }: Outcome): boolean {
+  return error === undefined ? states.some((each) => each?.state === 'expired') : error.code !== 'duplicate'
 }
 
 function position({ parcel, at, text, copies }: Fate, { chain }: Evidence): string | undefined {

@@ -75,6 +75,7 @@ export function generateDelivery(seed: number): DeliveryScenario {
   const offsetsMs = [8_000, 600_000, setChanges.length > 0 ? 600_000 : 86_400_000]
   return {
     ...plainWorld,
+    oldNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
     seed,
     chain: {
       ...{ seed, validators, followers, faultModel, pruningNodes, retention },
@@ -258,6 +259,8 @@ function applicationOf(name: string, frame: Frame): ApplicationPlan {
     timeoutMs: random.pick([2_000, 5_000, 30_000]),
     fanout: mode === 'fanout' ? 2 : 1,
     isSpread: mode === 'spread',
+    repeatsAreRetries: random.chance(0.5),
+    hasGenesis: random.chance(0.5),
     steps: steps.flat().sort((a, b) => a.atMs - b.atMs),
   }
 }

@@ -20,6 +20,10 @@ export interface Step {
 export interface ApplicationPlan extends ProgramPlan {
   readonly fanout: number
   readonly isSpread: boolean
+  /** By default true, because steps repeat messages. */
+  readonly repeatsAreRetries?: boolean
+  /** Whether the client verifies finality. */
+  readonly hasGenesis?: boolean
   readonly steps: readonly Step[]
 }
 
@@ -72,4 +76,4 @@ export interface DeliveryScenario extends WorldPlan {
 }
 
 /** The client simulator's own seeds cover other chains and credentials. */
-export const plainWorld = { oldNodes: [], isForeignOld: false, hasTokens: false } as const
+export const plainWorld = { oldNodes: [], hasTokens: false } as const

@@ -95,9 +95,11 @@ test('a connection signs with its key file, and reads with a file of senders', a
 test('send and wait throw if a message can no longer become final', async () => {
   const { diseq, node } = await aNetwork()
   node.isHalted = true
-  const { id } = await diseq.send(entry('late'))
-  const sending = diseq.send(entry('late'), { wait: 'final' })
+  const late = { ...entry('late'), timestamp: 1, expiresAt: 1 }
+  const { id } = await diseq.send(late)
+  const sending = diseq.send(late, { wait: 'final' })
   await waitFor('the second request', () => node.submissions.length === 2)
+  await node.chain.builder.addBlock({ messages: [] })
   node.expire(id, 'too late')
   for (const call of [() => sending, () => diseq.wait(id)])
     await assert.rejects(call, (error) => {

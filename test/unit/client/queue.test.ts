@@ -24,6 +24,7 @@ function aNode({ delay = () => 1 } = {}) {
     requests: [],
     accepted: [],
     polls: 0,
+    started: 0,
     throttled: new Set(),
     slow: new Set(),
     fault: undefined,
@@ -31,11 +32,16 @@ function aNode({ delay = () => 1 } = {}) {
     quota: Infinity,
   }
   let nowMs = 0
-  const submit = (messages) => {
-    node.requests.push(messages.map(({ timestamp }) => timestamp))
+  const submit = (given) => {
+    node.requests.push(given.map(({ timestamp }) => timestamp))
     if (node.fault !== undefined) return node.fault()
+    const ids = given.map(({ timestamp }) => `${timestamp}`)
+    const messages = given.filter(
+      ({ timestamp, namespace }) =>
+        !node.accepted.some((each) => each.timestamp === timestamp && each.namespace === namespace),
+    )
     const invalid = messages.findIndex(({ namespace }) => namespace === '')
-    if (invalid >= 0 || messages.length === 0) return problem(422, 'invalid-namespace', `message ${invalid}`)
+    if (invalid >= 0 || ids.length === 0) return problem(422, 'invalid-namespace', `message ${invalid}`)
     if (messages.some(({ namespace }) => namespace === 'forbidden')) return problem(403, 'forbidden')
     if (messages.some(({ namespace }) => node.throttled.has(namespace))) return problem(503, 'pool-full')
     if (node.accepted.length + messages.length > node.quota) {
@@ -44,16 +50,18 @@ function aNode({ delay = () => 1 } = {}) {
       return refusal
     }
     node.accepted.push(...messages)
-    return Response.json({ ids: messages.map(({ timestamp }) => `${timestamp}`) }, { status: 202 })
+    return Response.json({ ids }, { status: 202 })
   }
   const fetch = async (url, { body }) => {
+    if (url.includes('/messages?')) node.started += 1
     for (let turns = delay(); turns > 0; turns--) await turn()
+    if (url.endsWith('/status')) return Response.json({ finalHeight: node.polls === 0 ? 1 : 2 })
     if (!url.includes('/states')) return submit(JSON.parse(body))
     node.polls += 1
     const stateOf = (id) => ({
       id,
       state: node.slow.has(id) ? 'pending' : 'final',
-      height: 1,
+      height: 2,
       index: Number(id),
     })
     return Response.json({ messages: JSON.parse(body).ids.map(stateOf) })
@@ -71,12 +79,12 @@ function aNode({ delay = () => 1 } = {}) {
 test('calls that are made while a request is in flight share the next, in their order', async () => {
   const { node, client } = aNode({ delay: () => 3 })
   const calls = [client.send(message(0))]
-  await turn()
+  while (node.started === 0) await turn()
   for (const number of [1, 2, 3])
     calls.push(client.send(message(number, `ns ${number % 2}`), { wait: number > 0 }))
   assert.deepEqual(await outcomesOf(calls), ['0', '1', '2', '3'])
   assert.deepEqual(node.requests, [[0], [1, 2, 3]])
-  assert.equal(node.polls, 2, 'one for each namespace')
+  assert.equal(node.polls, 1)
 })
 
 test('an invalid or forbidden message fails only its own call, with an index into that call', async () => {
@@ -161,21 +169,9 @@ test("a call that shares a wait is not failed by another call's late message", a
   await assert.rejects(calls[1], { ids: ['1'] })
 })
 
-test('the client copies 32 MiB of waiting data, and notices if later data changes before it is sent', async () => {
-  const { node, client } = aNode()
-  const messages = Array.from({ length: 130 }, (_, number) => message(number, 'a', 250_000))
-  const calls = messages.map((each) => client.send(each))
-  for (const number of [0, 128]) messages[number].data[9] = 1
-  const outcomes = await outcomesOf(calls)
-  assert.deepEqual([outcomes[0], ...outcomes.slice(127)], ['0', '127', 'TypeError', '129'])
-  assert.ok(node.accepted.every(({ data }) => data.startsWith('AAAAAAAAAAAAAAAA')))
-})
-
-test('a message that cannot be encoded fails only its own call, even if the buffer is full', async () => {
+test('a message that cannot be encoded fails only its own call', async () => {
   const { client } = aNode()
-  const calls = [message(0, 'large', 2 ** 25), message(1), message(2n), message(3)].map((each) =>
-    client.send(each),
-  )
+  const calls = [message(0), message(1), message(2n), message(3)].map((each) => client.send(each))
   assert.deepEqual(await outcomesOf(calls), ['0', '1', 'TypeError', '3'])
 })
 

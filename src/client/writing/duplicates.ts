@@ -1,0 +1,32 @@
+// The error for messages that repeat earlier ones. Equal messages are sequenced once, and only their sender knows whether a
+// repeat is a retry or a new event, so the client does not guess (protocol CL12).
+import type { MessageId } from '../../types/index.ts'
+import { ClientError } from '../core/errors.ts'
+
+const namedMax = 5
+
+interface Outcome {
+  /** Indexes in the call's input, ascending. */
+  readonly duplicates: readonly number[]
+  readonly stored: readonly number[]
+  /** Of the stored messages. */
+  readonly ids: readonly MessageId[]
+}
+
+export function duplicateError(node: string, { duplicates, stored, ids }: Outcome): ClientError {
+  const repeats = `${listed(duplicates)} ${duplicates.length === 1 ? 'repeats an earlier one' : 'repeat earlier ones'}`
+  const others = stored.length === 0 ? 'nothing was stored' : `only ${listed(stored)} got stored`
+  const remedies =
+    'to send equal data again, give each message its own timestamp; if repeats are retries, set the option repeatsAreRetries'
+  const details = { node, duplicates, stored, ids, index: duplicates[0], mayBecomeFinal: stored.length > 0 }
+  return new ClientError('duplicate', `${repeats}, so ${others}: ${remedies}`, details)
+}
+
+export function isDuplicateError(error: unknown): error is ClientError & Outcome {
+  return error instanceof ClientError && error.code === 'duplicate'
+}
+
+function listed(indexes: readonly number[]): string {
+  const more = indexes.length > namedMax ? ` and ${indexes.length - namedMax} more` : ''
+  return `message${indexes.length === 1 ? '' : 's'} ${indexes.slice(0, namedMax).join(', ')}${more}`
+}

@@ -1,0 +1,206 @@
+// One call of `send` in the queue: its encoded messages, what nodes have said about them, and who waits for them.
+import { decodeEnvelope } from '../../codec/index.ts'
+import type { MessageId } from '../../types/index.ts'
+import type { ClientError } from '../core/errors.ts'
+import type { Reply } from '../core/exchange.ts'
+import { checkMessage, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+
+/** The calls of one `sendMany`. They keep their order across namespaces, and none is sent after one has failed. */
+export class CallSequence {
+  /** The number of the first call that has failed. */
+  lastCall = Number.POSITIVE_INFINITY
+  /** The entry of the latest call, which reaches `sendMany` in this way because `send` returns only states. */
+  latest: Entry | undefined
+
+  takeLatest(): Entry | undefined {
+    const { latest } = this
+    this.latest = undefined
+    return latest
+  }
+}
+
+/** Entries that have a key in common are sent in order. */
+export type OrderKey = string | undefined | CallSequence
+
+export interface CallOptions {
+  readonly isGroup: boolean
+  readonly isFinalAwaited: boolean
+  readonly waitTimeoutMs: number
+  readonly timeoutMs: number
+  readonly signal?: AbortSignal | undefined
+  readonly sequence?: CallSequence | undefined
+  /** The lowest block that may contain the messages already, if the caller has sent them in an earlier run. */
+  readonly since?: number | undefined
+  readonly onAccepted?: (() => void) | undefined
+  readonly onOverQuota?: ((error: ClientError) => void) | undefined
+  /** Requests a receipt, and gets the acknowledgement that has it. @throws ClientError, which fails that node. */
+  readonly readReceipt?: ((reply: Reply) => void) | undefined
+  /** Not an option, but a program that passes it expects encryption, so `checkMessage` must see it. */
+  readonly opensAt?: unknown
+}
+
+export interface Caller {
+  /** What it waits for. `flush` is finality too, but needs no positions. */
+  readonly goal: 'acknowledgement' | 'finality' | 'flush'
+  /** The index of the only message that it waits for. */
+  readonly at?: number | undefined
+  /** Set for the call that has made the entry. */
+  readonly onAccepted?: (() => void) | undefined
+  resolve(states: readonly MessageState[]): void
+  reject(error: unknown): void
+}
+
+const none: readonly number[] = []
+
+function union(a: readonly number[], b: readonly number[]): readonly number[] {
+  return a.length === 0 ? b : [...new Set([...a, ...b])].sort((x, y) => x - y)
+}
+
+export class Entry {
+  readonly number: number
+  readonly options: CallOptions
+  /** Undefined for an invalid message, which the node will explain. */
+  readonly ids: readonly (MessageId | undefined)[]
+  readonly keys: readonly OrderKey[]
+  /** The indexes of the messages without a timestamp or a signature. Only their sender can tell a repeat from a retry. */
+  readonly plain: number[] = []
+  /** Its size in a request. */
+  readonly sizeBytes: number
+  readonly states: MessageState[]
+  readonly callers = new Set<Caller>()
+  /** How many requests may have stored the messages, including those in flight. */
+  copies = 0
+  /** The block after the anchor at the first write. No copy of this call is in a lower one. */
+  firstHeight = Number.POSITIVE_INFINITY
+  /** The same for the messages that repeat an unfinished or failed call, by index. */
+  retried: Map<number, number> | undefined
+  isAcknowledged = false
+  /** Whether its call has failed, so that an equal call is a retry. */
+  hasFailed = false
+  /** The queue's call count when a caller last began to wait. Only later failures of nodes count against it. */
+  askedAt: number
+  /** Since when no node takes it, on the client's clock. */
+  stuckSinceMs: number | undefined
+  /** The addresses that have refused it, and the time until which each has asked for a pause. */
+  refusals: Map<string, ClientError> | undefined
+  pauses: Map<string, number> | undefined
+  /** How often a node has acknowledged it and then not known it. */
+  lossCount = 0
+  readonly #texts: readonly string[]
+  #inFlightCount = 0
+  #acknowledgedCount = 0
+  /** The messages that every acknowledgement has listed as duplicates. */
+  #listed = none
+  #finalBefore = none
+
+  /** @throws TypeError, RangeError if a message cannot be encoded. */
+  constructor(messages: readonly OutgoingMessage[], options: CallOptions, number: number) {
+    const keys = new Set<OrderKey>(options.sequence && [options.sequence])
+    let sizeBytes = 0
+    this.#texts = mapMessages(messages, (message) => {
+      checkMessage(message, options)
+      const text = JSON.stringify(messageToJson(message))
+      keys.add(message.namespace ?? undefined)
+      sizeBytes += text.length + 1
+      return text
+    })
+    for (const [at, { timestamp, data }] of messages.entries())
+      if (!timestamp && decodeEnvelope(data) === undefined) this.plain.push(at)
+    this.number = this.askedAt = number
+    this.options = options
+    this.ids = messages.map(idOf)
+    this.keys = [...keys]
+    this.sizeBytes = sizeBytes
+    this.states = this.ids.map((id) => ({ id: id as MessageId, state: 'pending' }))
+  }
+
+  /** The lowest block that may contain one of the messages (protocol CL8). */
+  get since(): number {
+    return Math.min(this.firstHeight, this.earlierSince)
+  }
+
+  /** The same for the copies of earlier calls alone. */
+  get earlierSince(): number {
+    let lowest = this.options.since ?? Number.POSITIVE_INFINITY
+    for (const since of this.retried?.values() ?? none) lowest = Math.min(lowest, since)
+    return lowest
+  }
+
+  /** Whether it needs a request of its own. An empty call does, so that the node's refusal of it reaches that call. */
+  get isAlone(): boolean {
+    const { isGroup, readReceipt } = this.options
+    return isGroup || this.ids.length === 0 || (readReceipt !== undefined && !this.isAcknowledged)
+  }
+
+  /** The indexes of the messages that are not known to be settled. */
+  get open(): number[] {
+    const open: number[] = []
+    for (const [at, { state }] of this.states.entries()) if (state === 'pending') open.push(at)
+    return open
+  }
+
+  /** The indexes of the messages of its next request. A group is never split, and a first write is checked as a whole. */
+  get toSend(): number[] {
+    return this.options.isGroup || !this.isAcknowledged ? [...this.ids.keys()] : this.open
+  }
+
+  textOf(at: number): string {
+    return this.#texts[at] as string
+  }
+
+  /** Parses a message again. Only refusals need this, so entries do not keep the fields. */
+  fieldsOf(at: number): { readonly namespace?: string | null; readonly expiresAt?: number | null } {
+    return JSON.parse(this.textOf(at))
+  }
+
+  hasCaller(goal: Caller['goal']): boolean {
+    for (const caller of this.callers) if (caller.goal === goal) return true
+    return false
+  }
+
+  /** Records a request that is about to be sent. */
+  beginWrite(anchorHeight: number): void {
+    if (this.copies++ === 0) this.firstHeight = anchorHeight + 1
+    this.#inFlightCount += 1
+  }
+
+  /** Records the end of a request that was not acknowledged. */
+  endWrite({ mayBeStored }: { readonly mayBeStored: boolean }): void {
+    this.#inFlightCount -= 1
+    if (!mayBeStored) this.copies -= 1
+  }
+
+  /** Records the end of a request that was acknowledged. @param listed the messages that the node already had. */
+  endAcknowledged(listed: readonly number[]): void {
+    const earlier = this.#acknowledgedCount++ === 0 || listed.length === 0 ? undefined : new Set(this.#listed)
+    this.#listed = earlier === undefined ? listed : listed.filter((at) => earlier.has(at))
+    this.#inFlightCount -= 1
+  }
+
+  /** Records which messages were final before any attempt to send them. @param states by index. */
+  notePositions(states: ReadonlyMap<number, { readonly height?: number }>): void {
+    const before: number[] = []
+    for (const [at, { height = Infinity }] of states)
+      if (height < (this.retried?.get(at) ?? this.firstHeight)) before.push(at)
+    if (before.length > 0) this.#finalBefore = union(this.#finalBefore, before)
+  }
+
+  /** Whether a node has the messages, and no request in flight can change `duplicates`. */
+  get isAccepted(): boolean {
+    return this.#acknowledgedCount > 0 && (this.#listed.length === 0 || this.#inFlightCount === 0)
+  }
+
+  /** The messages that a node had before this call. An attempt with an unknown outcome may have stored them itself, and
+   *  then only their blocks can tell. */
+  get duplicates(): readonly number[] {
+    return union(this.#finalBefore, this.#acknowledgedCount === this.copies ? this.#listed : none)
+  }
+
+  /** The duplicates that may be new events: they are plain, and no failed call explains them. */
+  get repeats(): readonly number[] {
+    if (this.duplicates.length === 0) return none
+    const [plain, finalBefore] = [new Set(this.plain), new Set(this.#finalBefore)]
+    return this.duplicates.filter((at) => plain.has(at) && (finalBefore.has(at) || !this.retried?.has(at)))
+  }
+}

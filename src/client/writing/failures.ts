@@ -1,0 +1,132 @@
+// Decides when a call fails: once every address has refused its entry or has failed, and waiting for one of them to recover
+// is pointless or has taken `busyTimeoutMs`. So a further node never makes a call fail (protocol CL9).
+import { Busy, CatchingUp, ClientError, DiskStalled, isDenied, OverQuota } from '../core/errors.ts'
+import { isDown, pollMs } from '../core/retries.ts'
+import type { Entry } from './entry.ts'
+import type { Sending } from './link.ts'
+import { giveUp } from './refusals.ts'
+
+export class Failures {
+  readonly #sending: Sending
+  readonly #nodes: readonly string[]
+  /** How the last link to each address has ended, and the queue's call count then. */
+  readonly #latest = new Map<string, { readonly error: ClientError; readonly at: number }>()
+  /** The addresses that have worked before. Only their restart is worth waiting for: any other is probably misspelled. */
+  readonly #known = new Set<string>()
+
+  constructor(sending: Sending) {
+    this.#sending = sending
+    this.#nodes = [...new Set(sending.context.nodes)]
+  }
+
+  /** Why an entry is still waiting, if a node has said or shown so. */
+  causeFor(entry: Entry): ClientError | undefined {
+    const errors = this.#errorsOf(entry).filter((error) => error !== undefined)
+    return errors.length === 0 ? undefined : mostInformative(errors)
+  }
+
+  noteKnownNodes(): void {
+    const { endpoints } = this.#sending.context
+    for (const node of this.#nodes) if (endpoints.of(node).heardAtMs > -Infinity) this.#known.add(node)
+  }
+
+  noteLinked(node: string): void {
+    this.#latest.delete(node)
+  }
+
+  /** Records the end of a link, and ends the calls that have no hope left. @returns the error that the last of them got. */
+  async note(
+    node: string,
+    failure: ClientError | undefined,
+    refused: ReadonlyMap<Entry, ClientError> = new Map(),
+  ): Promise<unknown> {
+    const { queue } = this.#sending
+    if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: queue.callCount })
+    // Only a running node sends these errors.
+    if (failure instanceof DiskStalled || failure instanceof CatchingUp) this.#known.add(node)
+    for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
+    const [hopeless, told] = [new Map<Entry, ClientError>(), new Set<unknown>()]
+    let thrown: unknown
+    for (const entry of queue.entries) {
+      const errors = entry.callers.size > 0 || entry.refusals?.size ? this.#errorsOf(entry) : [undefined]
+      if (!errors.every((error) => error !== undefined)) continue
+      if (this.#awaitsQuota(entry, errors, told) || this.#mayRecover(entry, errors)) continue
+      const lasting = [...(entry.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
+      const error = mostInformative(lasting.length > 0 ? lasting : errors)
+      if (entry.callers.size > 0) thrown = error
+      // A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and loses it
+      // if its node comes back or the denial ends.
+      const isKept =
+        entry.isAcknowledged && lasting.every(isDenied) && errors.some((each) => !lasting.includes(each))
+      if (lasting.length > 0 && !isKept) hopeless.set(entry, error)
+      else queue.fail(entry, error)
+    }
+    if (hopeless.size > 0) await giveUp(this.#sending, hopeless)
+    return thrown
+  }
+
+  #errorsOf({ refusals, askedAt }: Entry): (ClientError | undefined)[] {
+    return this.#nodes.map((node) => {
+      const latest = this.#latest.get(node)
+      return refusals?.get(node) ?? (latest !== undefined && latest.at > askedAt ? latest.error : undefined)
+    })
+  }
+
+  /** Whether the caller waits for a quota however long it takes. @param told the callbacks that have been called. */
+  #awaitsQuota(entry: Entry, errors: readonly ClientError[], told: Set<unknown>): boolean {
+    const { onOverQuota } = entry.options
+    const [soonest] = errors
+      .filter((error) => error instanceof OverQuota)
+      .sort((a, b) => a.askedMs - b.askedMs)
+    if (onOverQuota === undefined || soonest === undefined || entry.callers.size === 0) return false
+    if (this.#isInTime(entry, soonest)) return true
+    try {
+      if (!told.has(onOverQuota)) onOverQuota(soonest)
+      told.add(onOverQuota)
+      entry.refusals = undefined
+    } catch (error) {
+      this.#sending.queue.fail(entry, error)
+    }
+    return true
+  }
+
+  #mayRecover(entry: Entry, errors: readonly ClientError[]): boolean {
+    const mayRestart = errors.some(({ node, code }) => this.#known.has(node) && code !== 'refused')
+    const isTransient = (error: ClientError) =>
+      error.code === 'busy' ||
+      (mayRestart && isDown(error)) ||
+      (entry.isAcknowledged && error.code === 'timeout')
+    return errors.some((error) => isTransient(error) && this.#isInTime(entry, error))
+  }
+
+  /** Whether the next attempt after this error is within the entry's `busyTimeoutMs`. */
+  #isInTime(entry: Entry, error: ClientError): boolean {
+    const { context, queue } = this.#sending
+    const nowMs = context.now()
+    entry.stuckSinceMs ??= nowMs
+    // An entry far back in the queue may have met an earlier outage.
+    const sinceMs = entry.refusals?.size
+      ? entry.stuckSinceMs
+      : Math.max(entry.stuckSinceMs, queue.progressAtMs)
+    // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
+    const pauseMs = error instanceof Busy ? (error.status === 429 ? error.askedMs : error.waitMs) : pollMs
+    return nowMs - sinceMs + pauseMs <= context.busyTimeoutMs
+  }
+}
+
+/** A 412 is no refusal of the request: the node has restarted, or a load balancer keeps picking others. */
+function asTransient(error: ClientError): ClientError {
+  const { node, status } = error
+  return status === 412
+    ? new ClientError('busy', `${node} leads to another node at each request`, { node, status })
+    : error
+}
+
+/** The error to show for all nodes. That a node is down explains least, because it says nothing about the request. */
+function mostInformative(errors: readonly ClientError[]): ClientError {
+  const rankOf = (error: ClientError) => {
+    if (isDown(error)) return error.status === 503 ? 1 : 0
+    return error.code === 'other-chain' ? 2 : error.code === 'refused' ? 4 : 3
+  }
+  return errors.reduce((best, error) => (rankOf(error) >= rankOf(best) ? error : best))
+}

@@ -1,0 +1,242 @@
+// A lane keeps one link open while the queue has entries. This is the client's only recovery: whatever goes wrong ends the
+// link, and the next one starts at the head of the queue. A client has several lanes only with `fanout` or `isSpread`.
+import { Attempts } from '../core/attempts.ts'
+import { Busy, Cancelled, ClientError, isPruned, NoValidator } from '../core/errors.ts'
+import { firstAnswer } from '../core/failover.ts'
+import type { OneNode } from '../core/options.ts'
+import { unlessFrozen } from '../core/probes.ts'
+import { pollMs } from '../core/retries.ts'
+import type { Entry } from './entry.ts'
+import type { Failures } from './failures.ts'
+import { type Handshake, Link, patienceMs, type Sending, shakeHands } from './link.ts'
+import { askAboutAwaited, sweep, watch } from './watcher.ts'
+import { type Leaving, write } from './writer.ts'
+
+/** The time after which a link that settles nothing is replaced doubles up to this, because the whole chain may have halted. */
+const stallMaxMs = 60_000
+/** How often a failed handshake is repeated at a load balancer, which may pick another node. */
+const handshakeRepeats = 4
+/** While nobody waits for it, a lane that finds no node pauses this many times longer. */
+const backgroundPauses = 8
+
+interface LaneOptions {
+  readonly failures: Failures
+  /** The addresses, in the order in which to try them. */
+  readonly order: readonly string[]
+  readonly wants: (entry: Entry) => boolean
+  /** Whether another lane sends the same entries to this address. */
+  readonly isTaken: (node: string) => boolean
+  /** Whether a caller depends on this lane. */
+  readonly isUrgent: () => boolean
+}
+
+export class Lane {
+  /** The address in use. */
+  node: string | undefined
+  link: Link | undefined
+  readonly #sending: Sending
+  readonly #options: LaneOptions
+  #order: readonly string[]
+  #isRunning = false
+  #attempt: AbortController | undefined
+  /** When each address may be tried again, on the client's clock. */
+  readonly #retryAtMs = new Map<string, number>()
+  /** Links whose nodes have not failed, and so still hold what they have acknowledged. */
+  readonly #left = new Map<string, Link>()
+  /** The nodes that were of no use since the last progress. Behind a load balancer, a handshake looks for another. */
+  readonly #avoided = new Set<string | undefined>()
+  #repeats = 0
+  #stallMs = patienceMs
+  #isSearching = false
+  /** The node that takes over from a stalled link. */
+  #next: Handshake | undefined
+
+  constructor(sending: Sending, options: LaneOptions) {
+    this.#sending = sending
+    this.#options = options
+    this.#order = options.order
+  }
+
+  /** @param isAwaited whether a caller has begun to wait for an entry that a node holds already. */
+  start({ isAwaited }: { readonly isAwaited: boolean }): void {
+    if (isAwaited) this.link?.watcherBell.ring()
+    if (this.#isRunning) return
+    this.#isRunning = true
+    void this.#run()
+  }
+
+  get isConnecting(): boolean {
+    return this.#isRunning && this.link === undefined
+  }
+
+  /** Cancels its requests. It goes on if the queue gets new entries. */
+  stop(): void {
+    this.#attempt?.abort()
+    this.link?.end()
+  }
+
+  /** Call regularly while the queue has entries. */
+  tick(): void {
+    const { link } = this
+    if (link === undefined) return
+    link.watcherBell.ring()
+    if (link.hasSettled) {
+      link.hasSettled = false
+      this.#stallMs = patienceMs
+      this.#repeats = 0
+      this.#avoided.clear()
+      this.#left.clear()
+    }
+    if (!this.#isSearching && this.#isStalled(link)) void this.#leaveStalled(link)
+  }
+
+  async #run(): Promise<void> {
+    const { queue, context } = this.#sending
+    this.#options.failures.noteKnownNodes()
+    // Calls that are made in the same tick share the first request.
+    await undefined
+    while (!queue.isEmpty) {
+      const node = this.#next?.node ?? (await this.#nextAddress())
+      if (node === undefined) continue
+      this.node = node
+      const attempts = new Attempts(context)
+      const result = await attempts.run(() => this.#use(node)).catch((error: unknown) => this.#failAll(error))
+      const { link } = this
+      link?.end()
+      this.link = undefined
+      attempts.report(result instanceof Cancelled ? result : await this.#onEnd(node, link, result))
+      this.node = undefined
+    }
+    this.#isRunning = false
+  }
+
+  /** The address that may be tried soonest. Undefined after a pause, in which the choice may have changed. */
+  async #nextAddress(): Promise<string | undefined> {
+    const { now, sleep } = this.#sending.context
+    const { isTaken, isUrgent } = this.#options
+    // This is where a process with nothing else to do exits.
+    if (!isUrgent()) await sleep(0)
+    const nowMs = now()
+    const waitMsOf = (node: string) => Math.max(0, (this.#retryAtMs.get(node) ?? 0) - nowMs)
+    const node = this.#order
+      .filter((each) => !isTaken(each))
+      .reduce((a, b) => (waitMsOf(b) < waitMsOf(a) ? b : a))
+    const waitMs = waitMsOf(node)
+    if (waitMs === 0) {
+      this.node = node
+      return node
+    }
+    await sleep(waitMs)
+    this.#retryAtMs.delete(node)
+    for (let count = 1; count < backgroundPauses && !isUrgent(); count++) await sleep(pollMs)
+    return undefined
+  }
+
+  /** Opens a link, and runs it until it ends. @throws ClientError if the node fails. */
+  async #use(node: string): Promise<Leaving | undefined> {
+    const { context, anchor } = this.#sending
+    this.#attempt = new AbortController()
+    const { signal } = this.#attempt
+    const shake = () =>
+      unlessFrozen({ ...context, signal }, node, (own) => shakeHands(own, anchor, this.#avoided))
+    const handshake = this.#next ?? (await context.endpoints.inTurn(node, signal, shake))
+    const left = this.#left.get(node)
+    const earlier = left?.nodeId === handshake.nodeId ? left : undefined
+    const link = new Link(this.#sending, handshake, { wants: this.#options.wants, earlier })
+    this.#next = undefined
+    this.#left.delete(node)
+    this.#options.failures.noteLinked(node)
+    this.link = link
+    await askAboutAwaited(link)
+    const leaving = await Promise.race([write(link), watch(link)])
+    // Links that keep ending this way must still retire their entries.
+    if (leaving === 'refused' && link.held.size > 0) await sweep(link)
+    return leaving
+  }
+
+  /** Chooses where to go on, and ends the calls that no node is left for. @returns the error that those have got. */
+  async #onEnd(
+    node: string,
+    link: Link | undefined,
+    result: Leaving | ClientError | undefined,
+  ): Promise<unknown> {
+    const { context, queue } = this.#sending
+    const { failures } = this.#options
+    const error = result instanceof ClientError ? result : undefined
+    if (link?.hasAcknowledged) failures.noteKnownNodes()
+    if (link !== undefined && (result === 'refused' || error instanceof Busy)) this.#left.set(node, link)
+    // After a restart the same address is as good as any.
+    if (result === undefined || result === 'stale' || (error?.status === 412 && link?.hasAcknowledged))
+      return undefined
+    const isNewNode =
+      link === undefined
+        ? this.#repeats++ < handshakeRepeats
+        : link.nodeId !== undefined && !this.#avoided.has(link.nodeId)
+    if (link?.nodeId !== undefined) this.#avoided.add(link.nodeId)
+    if (isNewNode && this.#mayHaveOtherNode(node, error ?? link?.refused.values().next().value))
+      return undefined
+    // Looking for another node behind a load balancer takes many requests, so it is done less often.
+    const pauseMs = context.endpoints.balancers.isBalanced(node) ? 4 * pollMs : pollMs
+    this.#repeats = 0
+    this.#avoided.clear()
+    this.#order = [...this.#order.filter((other) => other !== node), node]
+    const thrown = await failures.note(node, error, link?.refused)
+    if (error !== undefined || [...(link?.refused.keys() ?? [])].some((entry) => queue.has(entry)))
+      this.#retryAtMs.set(node, context.now() + (error instanceof Busy ? error.waitMs : pauseMs))
+    return thrown
+  }
+
+  /** Whether the error is only one node's, and a load balancer at its address may have another. */
+  #mayHaveOtherNode(node: string, error: ClientError | undefined): boolean {
+    if (
+      error === undefined ||
+      error instanceof Busy ||
+      (error.status === undefined && error.code !== 'bad-proof')
+    )
+      return false
+    const reason = isPruned(error) || error instanceof NoValidator ? 'behind' : 'other-node'
+    return this.#sending.context.endpoints.balancers.isWorthRepeating(node, reason, 0)
+  }
+
+  #isStalled({ held, headSinceMs }: Link): boolean {
+    return held.size > 0 && this.#sending.context.now() - headSinceMs > this.#stallMs
+  }
+
+  /** The node may be cut off from the validators. The link ends only once another node has answered its handshake. */
+  async #leaveStalled(link: Link): Promise<void> {
+    const { context, anchor } = this.#sending
+    const others = this.#order.filter((node) => node !== link.node && !this.#options.isTaken(node))
+    const nodes = context.endpoints.balancers.mayBeBalanced(link.node) ? [...others, link.node] : others
+    const shake = async (own: OneNode) => {
+      const handshake = await shakeHands(own, anchor, this.#avoided.add(link.nodeId))
+      const isSame = handshake.nodeId !== undefined && handshake.nodeId === link.nodeId
+      // A node that is not ready is probably no better, so it gets its turn only after a long stall.
+      if (!isSame && (handshake.isReady || this.#stallMs >= 4 * patienceMs)) return handshake
+      this.#avoided.add(handshake.nodeId)
+      return undefined
+    }
+    this.#isSearching = true
+    const search = firstAnswer({ ...context, nodes, signal: link.signal }, shake, { startAt: 0 })
+    const { answer } = (await search.catch(() => undefined)) ?? {}
+    this.#isSearching = false
+    if (link !== this.link || !this.#isStalled(link)) return
+    this.#stallMs = Math.min(2 * this.#stallMs, stallMaxMs)
+    link.headSinceMs = context.now()
+    if (answer === undefined || this.#avoided.has(answer.nodeId)) this.#avoided.clear()
+    if (answer === undefined) return
+    this.#order = [...this.#order.filter((node) => node !== link.node), link.node]
+    this.#order = [answer.node, ...this.#order.filter((node) => node !== answer.node)]
+    this.#next = answer
+    link.end()
+  }
+
+  /** An error that is no node's, such as that of a program's callback, must reach the callers, and must not end the lane. */
+  #failAll(error: unknown): ClientError {
+    const { queue } = this.#sending
+    for (const entry of queue.entries) queue.fail(entry, error)
+    return new ClientError('failed', `the client has failed: ${error}`, {
+      node: this.node ?? '',
+      cause: error,
+    })
+  }
+}

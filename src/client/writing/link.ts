@@ -1,0 +1,209 @@
+// A link: a client's connection to one run of one node (protocol CL4). Every request names that node, and all that the client
+// knows about it ends with the link. A node keeps the order of what it acknowledges, and a link gives it the queue from its
+// head, so every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
+import type { AccountReply } from '../../types/index.ts'
+import { ClientError, isDenied } from '../core/errors.ts'
+import { bodyOf, type Reply } from '../core/exchange.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
+import { unlessFrozen } from '../core/probes.ts'
+import { requestJson } from '../core/requests.ts'
+import { childOf } from '../core/signals.ts'
+import type { Anchor } from './anchor.ts'
+import type { Entry, OrderKey } from './entry.ts'
+import { maxMessagesPerRequest, type Watermark } from './lookup.ts'
+import type { Queue, QueueReader } from './queue.ts'
+
+/** Maximum size of a request that calls share. nginx rejects more than 1 MiB by default. */
+export const requestBytesMax = 1_000_000
+/** How long a node may stay busy, or settle nothing, before the client tries another. */
+export const patienceMs = 5_000
+
+/** What the links of one client share. */
+export interface Sending {
+  readonly context: CallContext
+  readonly queue: Queue
+  readonly anchor: Anchor
+}
+
+export interface Handshake {
+  readonly node: string
+  readonly nodeId: string | undefined
+  readonly isReady: boolean
+  /** False for a node of release 0.9.0 at which the account may read nothing, because its proofs contain the messages. */
+  readonly canProve: boolean
+}
+
+/** Finds out which node is at an address, and whether it has the anchor.
+ *  @param avoided nodes to pass if the address has others. @throws ClientError */
+export async function shakeHands(
+  context: OneNode,
+  anchor: Anchor,
+  avoided: ReadonlySet<string | undefined>,
+): Promise<Handshake> {
+  const { node } = context
+  const own = { ...context, busyTimeoutMs: 0 }
+  const status = await anchor.update(own, ({ nodeId }) => !avoided.has(nodeId)).catch(explainProxyRefusal)
+  const { nodeId } = status
+  const found = { node, nodeId, isReady: Object(status.body).isReady !== false }
+  if (anchor.sets === undefined || status.settled !== undefined) return { ...found, canProve: true }
+  const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)
+  return { ...found, canProve: account === undefined || bodyOf<AccountReply>(account).read !== 'none' }
+}
+
+function explainProxyRefusal(error: unknown): never {
+  if (!(error instanceof ClientError) || error.status !== 403 || error.problemCode !== undefined) throw error
+  const sentence = `${error.message}; a proxy must let a sender reach /v1/status, /v1/headers and /v1/messages/*`
+  throw new ClientError(error.code, sentence, error)
+}
+
+/** A proxy may hide the account. The proofs then show whether the node serves them. */
+function unlessHidden(error: unknown): Reply | undefined {
+  if (error instanceof ClientError && (isDenied(error) || error.status === 404)) return undefined
+  throw error
+}
+
+/** Wakes one waiting loop. A loop checks its condition right before it waits, so a ring in between is not needed. */
+class Bell {
+  #wake: (() => void) | undefined
+
+  ring(): void {
+    this.#wake?.()
+    this.#wake = undefined
+  }
+
+  wait(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve
+    })
+  }
+}
+
+export class Link implements QueueReader {
+  readonly sending: Sending
+  readonly node: string
+  readonly nodeId: string | undefined
+  readonly canProve: boolean
+  /** The entries that the node has yet to acknowledge, in order. */
+  readonly due = new Set<Entry>()
+  /** The entries that it has acknowledged, in order, with their tickets: Infinity if it gave none. */
+  readonly held = new Map<Entry, number>()
+  /** The entries that this address will not take, although another may. The link ends after the calls made until then. */
+  readonly refused = new Map<Entry, ClientError>()
+  readonly writerBell = new Bell()
+  readonly watcherBell = new Bell()
+  readonly startedAtMs: number
+  /** When the node last acknowledged or settled something. */
+  activeAtMs: number
+  /** Since when the first entry of `held` has been the first. */
+  headSinceMs: number
+  /** The node's latest watermark that the watcher has not used yet. */
+  watermark: Watermark | undefined
+  /** Halved while the node refuses a shared request without saying whose fault that is. */
+  requestBytes = requestBytesMax
+  hasAcknowledged = false
+  hasSettled = false
+  /** Whether the node has failed a call by its word alone, although the client has a genesis file. */
+  isDoubted = false
+  readonly #wants: (entry: Entry) => boolean
+  readonly #ended: AbortController
+  readonly #context: CallContext
+  #lastCall = Number.POSITIVE_INFINITY
+
+  /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
+  constructor(
+    sending: Sending,
+    { node, nodeId, canProve }: Handshake,
+    { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
+  ) {
+    const { context, queue } = sending
+    this.sending = sending
+    this.node = node
+    this.nodeId = nodeId
+    this.canProve = canProve
+    this.startedAtMs = this.activeAtMs = context.now()
+    this.headSinceMs = earlier?.headSinceMs ?? this.startedAtMs
+    this.#wants = wants
+    this.#ended = childOf(context.signal)
+    const busyTimeoutMs = Math.min(context.busyTimeoutMs, patienceMs)
+    this.#context = { ...context, signal: this.#ended.signal, busyTimeoutMs }
+    for (const [entry, ticket] of earlier?.held ?? []) if (queue.has(entry)) this.held.set(entry, ticket)
+    for (const entry of queue.entries) if (!this.held.has(entry)) this.onAdded(entry)
+    queue.readers.add(this)
+  }
+
+  get signal(): AbortSignal {
+    return this.#ended.signal
+  }
+
+  /** Runs requests to the link's node. @throws ClientError, also if the node is frozen while another responds. */
+  ask<T>(run: (context: OneNode) => Promise<T>): Promise<T> {
+    return unlessFrozen(this.#context, this.node, (own) => run({ ...own, nodeId: this.nodeId }))
+  }
+
+  end(): void {
+    this.sending.queue.readers.delete(this)
+    this.#ended.abort()
+    this.writerBell.ring()
+    this.watcherBell.ring()
+  }
+
+  onAdded(entry: Entry): void {
+    if (!this.#wants(entry)) return
+    this.due.add(entry)
+    this.writerBell.ring()
+  }
+
+  onRemoved(entry: Entry): void {
+    this.due.delete(entry)
+    this.refused.delete(entry)
+    // The window has room again, or a paused entry no longer holds up others.
+    if (this.due.size > 0) this.writerBell.ring()
+    this.held.delete(entry)
+  }
+
+  /** Whether somebody waits for the entry's positions, which the watermark does not give. */
+  isAwaited(entry: Entry): boolean {
+    return (
+      entry.callers.size > 0 && (entry.hasCaller('finality') || (this.canProve && entry.hasCaller('flush')))
+    )
+  }
+
+  refuse(entries: Iterable<Entry>, error: ClientError): void {
+    for (const entry of entries) if (this.due.has(entry)) this.refused.set(entry, error)
+    this.#lastCall = Math.min(this.#lastCall, this.sending.queue.callCount)
+  }
+
+  /** The oldest entries that the node lacks. It skips a paused or refused one, with all that must follow it.
+   *  @returns also when the first pause ends. */
+  nextRequest(): { readonly entries: readonly Entry[]; readonly resumeAtMs: number } {
+    const { queue, context } = this.sending
+    const [entries, blocked, nowMs] = [[] as Entry[], new Set<OrderKey>(), context.now()]
+    let [sizeBytes, count, resumeAtMs] = [0, 0, Infinity]
+    if (this.refused.size === 0) this.#lastCall = Infinity
+    for (const entry of this.due) {
+      if (entry.number >= this.#lastCall) break
+      if (isAfterFailure(entry)) {
+        queue.fail(entry, new ClientError('aborted', 'not sent, because an earlier message has failed', this))
+        continue
+      }
+      const pauseEndMs = entry.pauses?.get(this.node) ?? -Infinity
+      if (pauseEndMs > nowMs) resumeAtMs = Math.min(resumeAtMs, pauseEndMs)
+      if (pauseEndMs > nowMs || this.refused.has(entry) || entry.keys.some((key) => blocked.has(key))) {
+        for (const key of entry.keys) blocked.add(key)
+        continue
+      }
+      sizeBytes += entry.sizeBytes
+      count += entry.ids.length
+      const isOver = sizeBytes > this.requestBytes || count > maxMessagesPerRequest
+      const [first] = entries
+      if ((first !== undefined && (isOver || first.isAlone || entry.isAlone)) || !queue.admit(entry)) break
+      entries.push(entry)
+    }
+    return { entries, resumeAtMs }
+  }
+}
+
+/** Whether no node has the entry, and an earlier call of its `sendMany` has failed. */
+function isAfterFailure({ copies, number, options }: Entry): boolean {
+  return copies === 0 && number > (options.sequence?.lastCall ?? number)
+}

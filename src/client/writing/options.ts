@@ -1,0 +1,87 @@
+// The options of `Client.send` and `sendMany`.
+import { warnOnce } from '../../util/warn-once.ts'
+import { requireDuration } from '../core/durations.ts'
+import type { ClientError } from '../core/errors.ts'
+import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
+import type { CallOptions, CallSequence } from './entry.ts'
+
+export interface SendOptions {
+  /** Resolve when all messages are final (or can no longer become final), instead of when they are on the node's disk. */
+  readonly isFinalAwaited?: boolean
+  /** Timeout for that wait, in milliseconds. Unlimited by default. */
+  readonly waitTimeoutMs?: number
+  /** Timeout for the whole call: its time in the queue, retries and that wait. In `sendMany`, for each array. Unlimited by
+   *  default. */
+  readonly timeoutMs?: number | undefined
+  /** Ends the call with a ClientError `aborted`. Messages that no node can have yet are never sent. */
+  readonly signal?: AbortSignal | undefined
+  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all, unless one of them is
+   *  also sent outside the group. A wait for finality then throws. `VerifiedClient.group` proves a group. */
+  readonly isGroup?: boolean
+  /** Called when a node has acknowledged the messages, before waiting for finality. */
+  readonly onAccepted?: () => void
+  /** Wait for an account's quota however long it takes, as `sendMany` does unless the client sets `busyTimeoutMs`.
+   *  Called before each pause beyond that timeout; throw to give up. Concurrent calls may share a request, and then
+   *  the first callback decides for all of them. */
+  readonly onOverQuota?: (error: ClientError) => void
+  /** The HTTP API's name for `isFinalAwaited`. */
+  readonly wait?: boolean | 'final'
+  /** The HTTP API's name for `isGroup`. */
+  readonly group?: boolean
+}
+
+/** A key of the options that `sendMany` passes to `send`, which a subclass may override. */
+export const sequenceKey: unique symbol = Symbol('sequence')
+/** An internal option: the lowest block that may contain the messages already, because an earlier run has sent them. */
+export const sinceKey: unique symbol = Symbol('since')
+/** An internal option of `sendMany`: all its arrays are one call of the program, so a retry repeats those that succeeded. */
+export const oneCallKey: unique symbol = Symbol('one call')
+
+export type InternalOptions = SendOptions & {
+  readonly [sequenceKey]?: CallSequence
+  readonly [sinceKey]?: number | undefined
+  readonly [oneCallKey]?: boolean
+  readonly opensAt?: unknown
+}
+
+const optionNames: OptionNames<SendOptions> = {
+  isFinalAwaited: true,
+  waitTimeoutMs: true,
+  timeoutMs: true,
+  signal: true,
+  isGroup: true,
+  onAccepted: true,
+  onOverQuota: true,
+  wait: true,
+  group: true,
+}
+
+/** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
+export function callOptionsOf(options: InternalOptions): CallOptions {
+  const { wait, group, isFinalAwaited, isGroup } = options
+  const isWaitGiven = wait === true || wait === 'final'
+  warnOfUnknown('send', options, optionNames)
+  if (wait !== undefined && (isFinalAwaited ?? isWaitGiven) !== isWaitGiven)
+    warnOnce('send has both "wait" and "isFinalAwaited", and uses the latter')
+  if (group !== undefined && (isGroup ?? group) !== group)
+    warnOnce('send has both "group" and "isGroup", and uses the latter')
+  if (typeof (isGroup ?? group ?? false) !== 'boolean')
+    warnOnce('send ignores "isGroup" and "group" unless they are booleans')
+  return {
+    isFinalAwaited: (isFinalAwaited ?? isWaitGiven) === true,
+    isGroup: (isGroup ?? group) === true,
+    waitTimeoutMs: requireDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity),
+    timeoutMs: requireDuration('timeoutMs', options.timeoutMs ?? Infinity),
+    signal: options.signal ?? undefined,
+    sequence: options[sequenceKey],
+    since: options[sinceKey],
+    onAccepted: options.onAccepted,
+    onOverQuota: options.onOverQuota,
+    opensAt: options.opensAt,
+  }
+}
+
+/** Wraps the value in an array, unless it is one. */
+export function listOf<T>(value: T | readonly T[]): readonly T[] {
+  return Array.isArray(value) ? value : [value as T]
+}

@@ -1,0 +1,258 @@
+// The queue that owns a client's messages from the call until they are settled (protocol O5), and that tells callers their
+// results. It makes no request: links take entries from it, and report what their nodes say.
+import type { MessageId } from '../../types/index.ts'
+import { areAdjacent } from '../../util/adjacent.ts'
+import { ClientError, withOutcome } from '../core/errors.ts'
+import type { CallContext } from '../core/options.ts'
+import type { MessageState } from '../json/replies.ts'
+import { duplicateError } from './duplicates.ts'
+import type { Caller, Entry } from './entry.ts'
+
+/** Limit on the entries that are written and not settled. Later calls wait, because evicting one would lose its order. */
+const windowBytes = 32 * 1024 * 1024
+/** The memory of an entry and of a message, besides their JSON. */
+const overheadBytes = { entry: 400, message: 100 } as const
+/** How many messages of failed calls are remembered. The retry of an older one fails as a duplicate. */
+const failedMax = 1_000_000
+
+/** What the queue keeps up to date in a link. */
+export interface QueueReader {
+  onAdded(entry: Entry): void
+  onRemoved(entry: Entry): void
+}
+
+export class Queue {
+  readonly readers = new Set<QueueReader>()
+  callCount = 0
+  /** When an entry was last acknowledged or settled, on the client's clock. */
+  progressAtMs = 0
+  readonly #context: CallContext
+  readonly #refusesRepeats: boolean
+  /** In the order of their first writes, which in each namespace is that of the calls. */
+  readonly #written = new Set<Entry>()
+  readonly #unwritten = new Set<Entry>()
+  #writtenBytes = 0
+  readonly #byId = new Map<MessageId | undefined, Entry>()
+  /** The `since` of each message that a failed call may have stored. */
+  readonly #failed = new Map<MessageId | undefined, number>()
+
+  constructor(context: CallContext, { repeatsAreRetries }: { readonly repeatsAreRetries: boolean }) {
+    this.#context = context
+    this.#refusesRepeats = !repeatsAreRetries
+  }
+
+  get isEmpty(): boolean {
+    return this.#written.size + this.#unwritten.size === 0
+  }
+
+  /** In the order in which a new link sends them. */
+  get entries(): Entry[] {
+    return [...this.#written, ...this.#unwritten]
+  }
+
+  /** The entries that wait for room in the window. */
+  get blocked(): Entry[] {
+    return this.#writtenBytes < windowBytes ? [] : [...this.#unwritten]
+  }
+
+  has(entry: Entry): boolean {
+    return this.#written.has(entry) || this.#unwritten.has(entry)
+  }
+
+  find(id: string): Entry | undefined {
+    return this.#byId.get(id as MessageId)
+  }
+
+  /** @throws ClientError `duplicate` if a plain message repeats one of the same call, or of a call that has not failed. */
+  add(entry: Entry): void {
+    const { ids, plain, states } = entry
+    const inCall = repeatsIn(ids)
+    const isQueued = (id: MessageId | undefined) =>
+      this.#byId.get(id)?.hasFailed === false && !this.#failed.has(id)
+    const duplicates = this.#refusesRepeats ? plain.filter((at) => inCall.has(at) || isQueued(ids[at])) : []
+    if (duplicates.length > 0) throw duplicateError(this.#node, { duplicates, stored: [], ids: [] })
+    for (const at of inCall) states[at] = { ...(states[at] as MessageState), isDuplicate: true }
+    for (const [at, id] of ids.entries()) if (id !== undefined) this.#index(entry, at, id)
+    this.#unwritten.add(entry)
+    for (const reader of this.readers) reader.onAdded(entry)
+  }
+
+  /** Counts an entry against the window. @returns false if it has to wait. */
+  admit(entry: Entry): boolean {
+    if (this.#written.has(entry)) return true
+    if (this.#writtenBytes >= windowBytes) return false
+    this.#unwritten.delete(entry)
+    this.#written.add(entry)
+    this.#writtenBytes += costOf(entry)
+    return true
+  }
+
+  /** Call after each request that had the entry. It may have been accepted, or have turned out to have no copy. */
+  afterWrite(entry: Entry, node: string): void {
+    if (entry.isAccepted) this.#accept(entry, node)
+    else if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
+  }
+
+  /** Records settled states, and retires the entry if none is left open. The anchor must have reached their blocks.
+   *  @param states by the index of their messages. */
+  settle(entry: Entry, node: string, states: ReadonlyMap<number, MessageState>): void {
+    if (!this.has(entry) || states.size === 0) return
+    this.progressAtMs = this.#context.now()
+    entry.notePositions(states)
+    for (const [at, state] of states)
+      entry.states[at] = entry.states[at]?.isDuplicate ? { ...state, isDuplicate: true } : state
+    const dropped = [...states.values()].filter(({ state }) => state !== 'final').map(({ id }) => id)
+    if (dropped.length > 0 && entry.callers.size === 0)
+      this.#context.endpoints.reports.noteLost(node, dropped, 'they have expired or were refused')
+    if (entry.open.length === 0) this.retire(entry, node)
+    else for (const caller of entry.callers) if (states.has(caller.at ?? -1)) caller.resolve(entry.states)
+  }
+
+  /** Removes an entry none of whose messages is pending. */
+  retire(entry: Entry, node: string): void {
+    this.#accept(entry, node)
+    this.#remove(entry)
+    this.progressAtMs = this.#context.now()
+    if (entry.callers.size === 0) return
+    const isFinal = entry.states.every(({ state }) => state === 'final')
+    // An acknowledgement does not rule out that another node has a copy of one message, which may be sequenced first.
+    const isSplit = isFinal && entry.options.isGroup && !areAdjacent(entry.states)
+    const sentence =
+      'the messages are final, but not as a group, because one of them was also sent outside it'
+    // A node that lags, or a dishonest one, may not have listed a duplicate that its position shows.
+    this.#refuseRepeats(entry, node)
+    for (const caller of entry.callers) {
+      if (isSplit && caller.at === undefined)
+        this.leave(entry, caller, new ClientError('refused', sentence, { node, problemCode: 'not-a-group' }))
+      else caller.resolve(entry.states)
+      if (!isFinal && caller.onAccepted !== undefined) this.#noteFailed(entry)
+    }
+  }
+
+  /** Ends one caller's wait. The entry stays, unless no node can have it. */
+  leave(entry: Entry, caller: Caller, error: unknown): void {
+    const ids = entry.isAcknowledged ? entry.states.map(({ id }) => id) : undefined
+    const index = error instanceof ClientError ? error.index : undefined
+    if (caller.onAccepted !== undefined) this.#noteFailed(entry)
+    caller.reject(withOutcome(error, { ids, index, mayBecomeFinal: entry.copies > 0 }))
+    if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
+  }
+
+  /** Ends the waits of all its callers. */
+  fail(entry: Entry, error: unknown): void {
+    for (const caller of entry.callers) this.leave(entry, caller, error)
+  }
+
+  /** Removes an entry that no node will take. If its caller has been told that a node has it, that is reported. */
+  drop(entry: Entry, error: ClientError): void {
+    if (!this.has(entry)) return
+    const ids = entry.open.map((at) => (entry.states[at] as MessageState).id)
+    const isUntold = entry.isAcknowledged && entry.callers.size === 0
+    this.fail(entry, error)
+    this.#remove(entry)
+    if (isUntold) this.#context.endpoints.reports.noteLost(error.node, ids, error.message)
+  }
+
+  /** Removes the entries for which nobody waits. */
+  clear(): void {
+    for (const entry of this.entries) if (entry.callers.size === 0) this.#remove(entry)
+  }
+
+  /** Makes the next call with one of these messages a retry. */
+  remember({ ids, since }: Pick<Entry, 'ids' | 'since'>): void {
+    for (const id of ids) this.#failed.set(id, since)
+    if (this.#failed.size <= failedMax) return
+    // Evicting a tenth at once keeps this cheap, because a map is slow to iterate right after deletions.
+    for (const id of this.#failed.keys()) {
+      if (this.#failed.size <= 0.9 * failedMax) break
+      this.#failed.delete(id)
+    }
+  }
+
+  get #node(): string {
+    return this.#context.nodes[0] ?? ''
+  }
+
+  /** Makes a message findable, and lets it inherit the age of an equal one that a node may have. */
+  #index(entry: Entry, at: number, id: MessageId): void {
+    const earlier = this.#byId.get(id)
+    const since = this.#failed.get(id) ?? (earlier === entry ? undefined : earlier?.since)
+    if (earlier === undefined || earlier.hasFailed || this.#failed.has(id)) this.#byId.set(id, entry)
+    if (since === undefined || since === Infinity) return
+    this.#failed.delete(id)
+    entry.retried ??= new Map()
+    entry.retried.set(at, since)
+  }
+
+  #accept(entry: Entry, node: string): void {
+    if (entry.isAcknowledged) return
+    entry.isAcknowledged = true
+    this.progressAtMs = this.#context.now()
+    const { states } = entry
+    for (const at of entry.duplicates) states[at] = { ...(states[at] as MessageState), isDuplicate: true }
+    this.#refuseRepeats(entry, node)
+    for (const caller of entry.callers) if (caller.onAccepted !== undefined) this.#tellAccepted(entry, caller)
+  }
+
+  /** The entry stays for its other messages, and its call leaves no record, so that a retry fails in the same way. */
+  #refuseRepeats(entry: Entry, node: string): void {
+    const repeats = this.#refusesRepeats ? entry.repeats : []
+    if (repeats.length === 0) return
+    for (const caller of entry.callers)
+      if (caller.onAccepted !== undefined) caller.reject(errorForRepeats(entry, node, repeats))
+  }
+
+  #tellAccepted(entry: Entry, caller: Caller): void {
+    try {
+      caller.onAccepted?.()
+      // The caller gets a copy, because the states change when they settle.
+      if (caller.goal === 'acknowledgement') caller.resolve([...entry.states])
+    } catch (error) {
+      this.leave(entry, caller, error)
+    }
+  }
+
+  #noteFailed(entry: Entry): void {
+    const { sequence } = entry.options
+    entry.hasFailed = true
+    if (sequence !== undefined && !entry.isAcknowledged)
+      sequence.lastCall = Math.min(sequence.lastCall, entry.number)
+    if (entry.copies > 0) this.remember({ ids: entry.ids, since: entry.firstHeight })
+    for (const [at, since] of entry.retried ?? []) this.remember({ ids: [entry.ids[at]], since })
+  }
+
+  #remove(entry: Entry): void {
+    if (this.#written.delete(entry)) this.#writtenBytes -= costOf(entry)
+    else if (!this.#unwritten.delete(entry)) return
+    for (const id of entry.ids) if (this.#byId.get(id) === entry) this.#byId.delete(id)
+    for (const reader of this.readers) reader.onRemoved(entry)
+  }
+}
+
+function costOf({ sizeBytes, ids }: Entry): number {
+  return sizeBytes + overheadBytes.entry + ids.length * overheadBytes.message
+}
+
+const noRepeats: ReadonlySet<number> = new Set()
+
+/** The indexes of the ids that have occurred before. */
+function repeatsIn(ids: Entry['ids']): ReadonlySet<number> {
+  if (ids.length < 2) return noRepeats
+  const [seen, repeats] = [new Set<MessageId>(), new Set<number>()]
+  for (const [at, id] of ids.entries()) {
+    if (id === undefined) continue
+    if (seen.has(id)) repeats.add(at)
+    seen.add(id)
+  }
+  return repeats
+}
+
+function errorForRepeats({ states }: Entry, node: string, duplicates: readonly number[]): ClientError {
+  const isRepeat = new Set(duplicates)
+  const stored = [...states.keys()].filter((at) => !isRepeat.has(at))
+  return duplicateError(node, {
+    duplicates,
+    stored,
+    ids: stored.map((at) => (states[at] as MessageState).id),
+  })
+}

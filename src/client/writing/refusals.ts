@@ -1,0 +1,199 @@
+// What a node's refusal of a request means for its entries (protocol CL9): a pause, a smaller request, another node's turn,
+// or the end of a call.
+import type { MessageId } from '../../types/index.ts'
+import {
+  Busy,
+  ClientError,
+  isInvalid,
+  isPruned,
+  OverQuota,
+  TooOldToResend,
+  withOutcome,
+} from '../core/errors.ts'
+import type { OneNode } from '../core/options.ts'
+import { pollMs } from '../core/retries.ts'
+import type { MessageState } from '../json/replies.ts'
+import type { Entry } from './entry.ts'
+import type { Link, Sending } from './link.ts'
+import { isSettled, type KnownState, lookUp, lookUpEverywhere, maxMessagesPerRequest } from './lookup.ts'
+
+/** An entry's messages in a request. */
+export interface Part {
+  readonly entry: Entry
+  readonly indexes: readonly number[]
+}
+
+/** @returns `stale` if the link needs a newer anchor. @throws the error, if it is a failure of the node. */
+export async function onRefusal(
+  context: OneNode,
+  link: Link,
+  parts: readonly Part[],
+  error: ClientError,
+): Promise<'stale' | undefined> {
+  if (error instanceof Busy) return void onThrottled(context, link, parts, error)
+  if (error instanceof TooOldToResend) return onTooOld(link, error)
+  if (error.code !== 'refused' || [401, 408, 412].includes(error.status ?? 0)) throw error
+  const [blamed, index] = blame(parts, error.index)
+  if (blamed === undefined) return void halve(link, parts)
+  const { entry } = blamed
+  const own = withOutcome(error, { index }) as ClientError
+  if (error.status === 403) link.refuse(alike(link, entry, index), withOutcome(error, {}) as ClientError)
+  if (!isInvalid(error)) return void link.refuse([entry], own)
+  if (link.sending.anchor.sets !== undefined) link.isDoubted = true
+  if (entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined)
+    await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
+  else await giveUp(link.sending, new Map([[entry, own]]))
+  return undefined
+}
+
+/** The part that has caused a refusal, if that is known, and the index of the message in its entry. */
+function blame(parts: readonly Part[], index: number | undefined): [Part?, (number | undefined)?] {
+  let start = 0
+  for (const part of index === undefined ? [] : parts) {
+    const at = part.indexes[(index as number) - start]
+    if (at !== undefined) return [part, at]
+    start += part.indexes.length
+  }
+  return parts.length === 1 ? [parts[0] as Part] : []
+}
+
+function halve(link: Link, parts: readonly Part[]): void {
+  link.requestBytes = parts.reduce((sum, { entry }) => sum + entry.sizeBytes, 0) / 2
+}
+
+/** The due entries that would get the same refusal as a message, because they have its namespace. */
+function alike(link: Link, entry: Entry, index: number | undefined): Entry[] {
+  const namespaces = entry.keys.filter((key) => typeof key !== 'object')
+  if (index === undefined && namespaces.length !== 1) return [entry]
+  const namespace = index === undefined ? namespaces[0] : (entry.fieldsOf(index).namespace ?? undefined)
+  return [...link.due].filter(({ keys }) => keys.includes(namespace))
+}
+
+/** The node lacks room or quota, perhaps only for one namespace. The largest in the request waits, and the others go on. */
+function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonly Part[], error: Busy): void {
+  const groups = Map.groupBy(parts, ({ entry }) => entry.keys.at(-1)).values()
+  const sizeOf = (group: readonly Part[]) => group.reduce((sum, { entry }) => sum + entry.sizeBytes, 0)
+  const group = [...groups].reduce((largest, each) => (sizeOf(each) > sizeOf(largest) ? each : largest))
+  const [{ entry: first }, nowMs] = [group[0] as Part, now()]
+  for (const { entry } of group) entry.stuckSinceMs ??= nowMs
+  const waitedMs = nowMs - Math.max(first.stuckSinceMs ?? nowMs, link.startedAtMs)
+  const isTooLong = waitedMs + error.askedMs > busyTimeoutMs
+  // The quota may cover a smaller request now.
+  if (isTooLong && error instanceof OverQuota && parts.length > 1) {
+    halve(link, parts)
+    return
+  }
+  for (const { entry } of group) pause(entry, [link.node], nowMs + error.waitMs)
+  link.activeAtMs = nowMs + error.waitMs
+  if (isTooLong) link.refuse(alike(link, first, undefined), error)
+}
+
+function pause(entry: Entry, nodes: readonly string[], untilMs: number): void {
+  entry.pauses ??= new Map()
+  for (const node of nodes) entry.pauses.set(node, untilMs)
+}
+
+/** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */
+function onTooOld(link: Link, error: TooOldToResend): 'stale' | undefined {
+  const isOld = (entry: Entry) => (entry.copies > 0 ? entry.since : entry.earlierSince) < error.minSince
+  const old = [...link.due].filter(isOld)
+  if (old.length > 0) return void link.refuse(old, error)
+  if (link.hasAcknowledged) return 'stale'
+  throw error
+}
+
+/** A node has refused the resend of a message that has expired. That also decides all later expiries up to its tip: those
+ *  messages are final there, or never will be. The other messages of their entries keep their place. */
+async function dropExpired(context: OneNode, link: Link, expiresAt: number): Promise<void> {
+  const { queue, anchor } = link.sending
+  const { node } = link
+  await anchor.update(context)
+  if (expiresAt > anchor.height)
+    throw new ClientError('busy', `${node} does not accept the expiry of an acknowledged message yet`, {
+      node,
+    })
+  const isExpired = (entry: Entry, at: number) => {
+    const own = entry.fieldsOf(at).expiresAt ?? Infinity
+    return own >= expiresAt && own <= anchor.height
+  }
+  let room = maxMessagesPerRequest
+  const parts: Part[] = []
+  for (const entry of link.due) {
+    const indexes = entry.isAcknowledged ? entry.open.filter((at) => isExpired(entry, at)) : []
+    room -= indexes.length
+    if (room < 0) break
+    if (indexes.length > 0) parts.push({ entry, indexes })
+  }
+  const ids = idsOf(parts)
+  if (ids.length === 0) return
+  const { states } = await lookUp(context, anchor, { ids, isProven: link.canProve })
+  const assumed = states.map(
+    (each): KnownState => (each.state === 'unknown' ? { ...each, state: 'expired' } : each),
+  )
+  settleAll({ queue, node }, parts, await withSecondOpinion(link.sending, assumed))
+}
+
+/** Ends entries that a node has refused for good. A node may have an earlier copy, so first all are asked: a final message
+ *  counts as sent, and later messages must not overtake a pending one. */
+export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, ClientError>): Promise<void> {
+  const { context, queue, anchor } = sending
+  const mayExist = (entry: Entry, error: ClientError) =>
+    !entry.ids.includes(undefined) && (entry.copies > 0 || isPruned(error))
+  const parts = [...refused].flatMap(([entry, error]) =>
+    mayExist(entry, error) ? { entry, indexes: entry.open } : [],
+  )
+  const known = await lookUpEverywhere(context, anchor, idsOf(parts))
+  for (const [entry, error] of refused) {
+    const part = { entry, indexes: entry.open }
+    const states = idsOf([part]).map((id): KnownState => known.get(id) ?? { id, state: 'unknown' })
+    const finals = states.map(
+      (each): KnownState => (each.state === 'final' ? each : { ...each, state: 'unknown' }),
+    )
+    settleAll({ queue, node: error.node }, [part], finals)
+    if (!states.some(({ state }) => state === 'pending')) {
+      queue.drop(entry, error)
+      continue
+    }
+    const nowMs = context.now()
+    entry.refusals = undefined
+    entry.stuckSinceMs ??= nowMs
+    pause(entry, context.nodes, nowMs + pollMs)
+    // A node accepts a group again once the batch that holds it is final.
+    const mayPass = error.problemCode === 'not-a-group' && nowMs - entry.stuckSinceMs < context.busyTimeoutMs
+    if (!entry.isAcknowledged && !mayPass) queue.fail(entry, error)
+  }
+}
+
+/** With a genesis file, one node's word does not end a message that another node proves to be final. */
+export async function withSecondOpinion(
+  { context, anchor }: Sending,
+  states: readonly KnownState[],
+): Promise<readonly KnownState[]> {
+  const ids = states.flatMap((each) => (isSettled(each) && each.state !== 'final' ? each.id : []))
+  if (anchor.sets === undefined || ids.length === 0) return states
+  const known = await lookUpEverywhere(context, anchor, ids)
+  return states.map((each) =>
+    known.get(each.id)?.state === 'final' ? (known.get(each.id) as KnownState) : each,
+  )
+}
+
+export function idsOf(parts: readonly Part[]): MessageId[] {
+  return parts.flatMap(({ entry, indexes }) => indexes.map((at) => (entry.states[at] as MessageState).id))
+}
+
+/** Records the settled ones of the parts' states. */
+export function settleAll(
+  { queue, node }: Pick<Sending, 'queue'> & { readonly node: string },
+  parts: readonly Part[],
+  states: readonly KnownState[],
+): void {
+  let position = 0
+  for (const { entry, indexes } of parts) {
+    const settled = new Map<number, MessageState>()
+    for (const at of indexes) {
+      const known = states[position++] as KnownState
+      if (isSettled(known)) settled.set(at, known)
+    }
+    queue.settle(entry, node, settled)
+  }
+}

@@ -1,0 +1,248 @@
+// A client's one way to send. Callers add an entry to the queue and wait. Nothing that they do reaches a request, so recovery
+// goes on when their time is up (protocol CL2). Only waiting callers keep the process alive.
+import { timerMaxMs } from '../core/durations.ts'
+import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
+import type { CallContext, ClientOptions } from '../core/options.ts'
+import { firstPollMs } from '../core/retries.ts'
+import { childOf, onAbort, sleep } from '../core/signals.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import type { KnownSets } from '../verifying/known-sets.ts'
+import { Anchor } from './anchor.ts'
+import { type Caller, type CallOptions, Entry } from './entry.ts'
+import { Failures } from './failures.ts'
+import { Lane } from './lane.ts'
+import { patienceMs, type Sending } from './link.ts'
+import { Queue } from './queue.ts'
+
+type States = readonly MessageState[]
+type Timer = ReturnType<typeof setTimeout>
+
+interface Wait extends Pick<Caller, 'goal' | 'at'> {
+  readonly signal?: AbortSignal | undefined
+  readonly timeoutMs?: number
+  /** Set for the call that has made the entry. */
+  readonly call?: CallOptions
+}
+
+/** How often the sender looks after its links while the queue has entries. */
+const tickMs = 200
+
+export class Sender implements Sending {
+  readonly context: CallContext
+  readonly queue: Queue
+  readonly anchor: Anchor
+  readonly isSpread: boolean
+  readonly #failures: Failures
+  readonly #lanes: readonly Lane[]
+  #callerCount = 0
+  #waitingSinceMs = 0
+  /** When the queue last had entries. */
+  #neededAtMs = 0
+  #ticker: Timer | undefined
+  /** Aborts when the first caller comes or the last one leaves. Only a pause creates it. */
+  #attendance: AbortController | undefined
+
+  /** @param sets makes every wait end with a proof. @throws RangeError, TypeError for an invalid option. */
+  constructor(context: CallContext, options: ClientOptions, sets: KnownSets | undefined) {
+    const { isSpread, fanout = 1, repeatsAreRetries = false } = options
+    if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
+      throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
+    if (typeof repeatsAreRetries !== 'boolean')
+      throw new TypeError('repeatsAreRetries: expected true or false')
+    this.context = { ...context, sleep: (ms, signal) => this.#pause(context, ms, signal) }
+    this.queue = new Queue(this.context, { repeatsAreRetries })
+    this.anchor = new Anchor(sets)
+    this.isSpread = isSpread === true
+    this.#failures = new Failures(this)
+    const nodes = [...new Set(context.nodes)]
+    const length = this.isSpread ? nodes.length : Math.min(fanout, nodes.length)
+    const others = (at: number) => (this.isSpread ? [] : this.#lanes.filter((_, other) => other !== at))
+    this.#lanes = Array.from({ length }, (_, at) => {
+      return new Lane(this, {
+        failures: this.#failures,
+        order: [...nodes.slice(at), ...nodes.slice(0, at)],
+        wants: ({ number }) => (at + length - (number % length)) % length < fanout,
+        isTaken: (node) => others(at).some((lane) => lane.node === node),
+        isUrgent: () => this.#callerCount > 0 && others(at).every(({ link }) => link === undefined),
+      })
+    })
+  }
+
+  /** @throws TypeError, RangeError if a message cannot be encoded; ClientError. */
+  async send(messages: readonly OutgoingMessage[], call: CallOptions): Promise<States> {
+    const { signal, timeoutMs, sequence } = call
+    const number = this.queue.callCount++
+    let entry: Entry
+    try {
+      if (signal?.aborted) throw withOutcome(cancelled(this.#node, signal), { mayBecomeFinal: false })
+      entry = new Entry(messages, call, number)
+      this.queue.add(entry)
+    } catch (error) {
+      if (sequence !== undefined) sequence.lastCall = Math.min(sequence.lastCall, number)
+      throw error
+    }
+    if (sequence !== undefined) sequence.latest = entry
+    return this.#wait(entry, {
+      goal: call.isFinalAwaited ? 'finality' : 'acknowledgement',
+      signal,
+      timeoutMs,
+      call,
+    })
+  }
+
+  /** Waits for a message that a node may have from this client. Undefined if it is not in the queue. */
+  follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState> | undefined {
+    const entry = this.queue.find(id)
+    if (entry === undefined || entry.copies === 0) return undefined
+    const at = entry.states.findIndex((state) => state.id === id)
+    const state = entry.states[at] as MessageState
+    if (state.state !== 'pending') return Promise.resolve(state)
+    return this.#wait(entry, { signal, goal: 'finality', at }).then((states) => states[at] as MessageState)
+  }
+
+  /** See `Client.flush`. */
+  async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
+    const { context, queue } = this
+    const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged && !hasFailed)
+    if (entries.length === 0) return
+    const [call, startMs] = [childOf(signal), context.now()]
+    // A stalled node must be replaced before the wait ends, however short `busyTimeoutMs` is.
+    const idleMaxMs = Math.max(context.busyTimeoutMs, 2 * patienceMs)
+    const isOver = (nowMs: number) =>
+      nowMs - startMs >= timeoutMs || nowMs - Math.max(startMs, queue.progressAtMs) > idleMaxMs
+    const timer = setInterval(() => isOver(context.now()) && call.abort(deadlinePassed), tickMs)
+    const results = await Promise.allSettled(
+      entries.map((entry) => this.#wait(entry, { goal: 'flush', signal: call.signal })),
+    )
+    clearInterval(timer)
+    call.abort()
+    const isLost = (at: number) => (each: MessageState) =>
+      each.state !== 'final' && (each.state !== 'pending' || results[at]?.status === 'rejected')
+    const ids = entries.flatMap(({ states }, at) => states.filter(isLost(at)).map(({ id }) => id))
+    if (ids.length === 0) return
+    const cause = results.find((result) => result.status === 'rejected')?.reason
+    const { code = 'refused', node = this.#node, message = 'they have expired or were refused' } = cause ?? {}
+    throw new ClientError(code, `${ids.length} of the messages that were sent are not final: ${message}`, {
+      node,
+      ids,
+      cause,
+    })
+  }
+
+  /** Stops working for the entries that nobody waits for. */
+  abandon(): void {
+    this.queue.clear()
+    if (this.queue.isEmpty) for (const lane of this.#lanes) lane.stop()
+  }
+
+  get #node(): string {
+    return this.#lanes[0]?.node ?? this.context.nodes[0] ?? ''
+  }
+
+  #wait(entry: Entry, { goal, at, signal, timeoutMs = Infinity, call }: Wait): Promise<States> {
+    return new Promise((resolve, reject) => {
+      const timers: Timer[] = []
+      const leaveAfter = (ms: number) => {
+        if (ms <= timerMaxMs)
+          timers.push(setTimeout(() => this.queue.leave(entry, caller, this.#timeoutOf(entry)), ms))
+      }
+      const end = () => {
+        if (!entry.callers.delete(caller)) return
+        for (const timer of timers) clearTimeout(timer)
+        removeListener?.()
+        this.#countCaller(-1)
+      }
+      const onAccepted = () => {
+        if (goal === 'finality') leaveAfter(Math.max(call?.waitTimeoutMs ?? Infinity, firstPollMs))
+        call?.onAccepted?.()
+      }
+      const caller: Caller = {
+        goal,
+        at,
+        onAccepted: call && onAccepted,
+        resolve: (states) => {
+          end()
+          resolve(states)
+        },
+        reject: (error) => {
+          end()
+          reject(error)
+        },
+      }
+      entry.callers.add(caller)
+      entry.stuckSinceMs = undefined
+      if (call === undefined) entry.askedAt = this.queue.callCount++
+      this.#countCaller(1)
+      leaveAfter(timeoutMs)
+      for (const lane of this.#lanes) lane.start({ isAwaited: call === undefined })
+      let removeListener: (() => void) | undefined
+      const leave = () => {
+        const isLate = signal?.reason === deadlinePassed
+        this.queue.leave(
+          entry,
+          caller,
+          isLate ? this.#timeoutOf(entry) : cancelled(this.#node, signal as AbortSignal),
+        )
+      }
+      if (signal) removeListener = onAbort(signal, leave)
+    })
+  }
+
+  #timeoutOf(entry: Entry): ClientError {
+    const [node, cause] = [this.#node, this.#failures.causeFor(entry)]
+    const what = entry.isAcknowledged
+      ? `${node} has the messages, but they are not final yet`
+      : `the call to ${node} did not finish in time`
+    return new ClientError('timeout', cause === undefined ? what : `${what}: ${cause.message}`, {
+      node,
+      cause,
+    })
+  }
+
+  #countCaller(change: 1 | -1): void {
+    this.#callerCount += change
+    if (this.#callerCount !== (change === 1 ? 1 : 0)) return
+    this.#attendance?.abort()
+    this.#attendance = undefined
+    if (change === -1) this.#ticker?.unref?.()
+    else {
+      this.#waitingSinceMs = this.context.now()
+      this.#neededAtMs = performance.now()
+      this.#ticker ??= setInterval(() => this.#tick(), tickMs)
+      this.#ticker.ref?.()
+    }
+  }
+
+  #tick(): void {
+    const { context, queue } = this
+    for (const lane of this.#lanes) lane.tick()
+    if (context.now() - Math.max(queue.progressAtMs, this.#waitingSinceMs) > context.busyTimeoutMs) {
+      const sentence = `${this.#node} is busy: 32 MiB of this client's earlier messages are not final yet`
+      for (const entry of queue.blocked)
+        queue.fail(entry, new ClientError('busy', sentence, { node: this.#node }))
+    }
+    if (!queue.isEmpty) this.#neededAtMs = performance.now()
+    // A handshake outlasts the call that has started it, or calls with a short timeout would never get a link.
+    const connecting = this.#lanes.filter(({ isConnecting }) => isConnecting)
+    if (!queue.isEmpty || (connecting.length > 0 && performance.now() - this.#neededAtMs < patienceMs)) return
+    for (const lane of connecting) lane.stop()
+    clearInterval(this.#ticker)
+    this.#ticker = undefined
+  }
+
+  /** Pauses with the client's `sleep` while a caller waits, and otherwise without keeping the process alive. */
+  async #pause(
+    { now, sleep: attended }: CallContext,
+    ms: number,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const endMs = now() + ms
+    for (let [leftMs, isOver] = [ms, false]; !isOver; leftMs = endMs - now()) {
+      this.#attendance ??= new AbortController()
+      const pause = childOf(signal, this.#attendance.signal)
+      await (this.#callerCount > 0 ? attended(leftMs, pause.signal) : sleep(leftMs, pause.signal, true))
+      isOver = !pause.signal.aborted || signal?.aborted === true
+      pause.abort()
+    }
+  }
+}

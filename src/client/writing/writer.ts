@@ -1,0 +1,211 @@
+// A link's writer: posts the oldest entries that the node lacks, one request at a time, and records the responses.
+import { isHexOf } from '../../codec/index.ts'
+import type { MessageId } from '../../types/index.ts'
+import { withoutInstance } from '../core/balancers.ts'
+import { Busy, ClientError } from '../core/errors.ts'
+import {
+  bodyOf,
+  exchange,
+  isDiskStalled,
+  problemOf,
+  type ReceivedReply,
+  type Reply,
+} from '../core/exchange.ts'
+import type { OneNode } from '../core/options.ts'
+import { failureOf, fromAnyNode, whileBusy } from '../core/requests.ts'
+import { pollMs } from '../core/retries.ts'
+import { childOf } from '../core/signals.ts'
+import { isUnsent } from '../core/unreachable.ts'
+import type { MessageState } from '../json/replies.ts'
+import type { Entry } from './entry.ts'
+import { type Link, patienceMs, requestBytesMax } from './link.ts'
+import { lookUp, watermarkOf } from './lookup.ts'
+import { idsOf, onRefusal, type Part } from './refusals.ts'
+
+/** After this time without traffic, the anchor is too old to say how old a new message is. */
+const idleMs = 10_000
+
+/** Why a link ends although its node has not failed: it needs a newer anchor, or another node should get its turn. */
+export type Leaving = 'stale' | 'refused'
+
+/** Runs until the link must end. @throws ClientError if the node fails. */
+export async function write(link: Link): Promise<Leaving | undefined> {
+  const { context } = link.sending
+  while (!link.signal.aborted) {
+    if (link.due.size === 0) link.requestBytes = requestBytesMax
+    if (link.held.size === 0 && link.due.size > 0) {
+      if (link.isDoubted) return 'refused'
+      if (context.now() - link.activeAtMs > idleMs) return 'stale'
+    }
+    const { entries, resumeAtMs } = link.nextRequest()
+    if (entries.length === 0 && link.refused.size > 0) return 'refused'
+    // Another node may recover during a long pause, so the link does not wait that out.
+    const isLong =
+      resumeAtMs < Infinity && resumeAtMs - context.now() > patienceMs && context.nodes.length > 1
+    const leaveAtMs = isLong ? link.startedAtMs + 4 * pollMs : Infinity
+    if (entries.length === 0 && context.now() >= leaveAtMs) return 'refused'
+    if (entries.length === 0) await untilRung(link, Math.min(resumeAtMs, leaveAtMs))
+    else if (
+      !refuseUnprovable(link, entries) &&
+      (await link.ask((own) => post(own, link, entries))) === 'stale'
+    )
+      return 'stale'
+    await yieldToCallers()
+  }
+  return undefined
+}
+
+async function untilRung({ writerBell, signal, sending: { context } }: Link, atMs: number): Promise<void> {
+  if (atMs === Infinity) return writerBell.wait()
+  const pause = childOf(signal)
+  await Promise.race([writerBell.wait(), context.sleep(atMs - context.now(), pause.signal)])
+  pause.abort()
+}
+
+/** Lets the callers that were just woken make their next calls, so that those share a request. A result takes a few
+ *  microtasks to reach a program, and a timer would cost a sequential one a millisecond per call. */
+async function yieldToCallers(): Promise<void> {
+  for (let turn = 0; turn < 16; turn++) await undefined
+}
+
+/** A wait must not fail after its messages are sent, only because the node cannot prove them. */
+function refuseUnprovable(link: Link, entries: readonly Entry[]): boolean {
+  if (link.canProve) return false
+  const isUnprovable = (entry: Entry) => entry.copies === 0 && entry.hasCaller('finality')
+  if (!entries.some(isUnprovable)) return false
+  const sentence = `${link.node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or do not wait for finality`
+  link.refuse(
+    [...link.due].filter(isUnprovable),
+    new ClientError('refused', sentence, { node: link.node, status: 403 }),
+  )
+  return true
+}
+
+/** Posts the entries, and repeats that while the whole node is busy or a load balancer picks another. */
+async function post(context: OneNode, link: Link, entries: readonly Entry[]): Promise<'stale' | undefined> {
+  let parts: readonly Part[] = []
+  const send = () => {
+    parts = entries.filter((entry) => link.due.has(entry)).map((entry) => ({ entry, indexes: entry.toSend }))
+    return parts.length === 0
+      ? Promise.resolve({ status: 202 } as ReceivedReply)
+      : postOnce(context, link, parts)
+  }
+  const isOfOtherNode = (reply: Reply) =>
+    reply.status === 412 && withoutInstance(reply.nodeId) !== withoutInstance(link.nodeId)
+  const refusal = await whileBusy(context, async () => {
+    const reply = await fromAnyNode(context, send, (each) => (isOfOtherNode(each) ? 'other-node' : undefined))
+    if (reply.status < 300) return undefined
+    const error = failureOf(context, reply, '/v1/messages')
+    if (error instanceof Busy && (error.isOfProxy || !error.isThrottled)) throw error
+    return { error }
+  })
+  return refusal && onRefusal(context, link, parts, refusal.error)
+}
+
+/** One HTTP request. From its start the node may have the messages, unless that node itself refuses them. */
+async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): Promise<ReceivedReply> {
+  const { queue, anchor } = link.sending
+  const texts: string[] = []
+  let since = Infinity
+  for (const { entry, indexes } of parts) {
+    entry.beginWrite(anchor.height)
+    since = Math.min(since, entry.since)
+    for (const at of indexes) texts.push(entry.textOf(at))
+  }
+  const { options, isAcknowledged } = (parts[0] as Part).entry
+  const readReceipt = isAcknowledged ? undefined : options.readReceipt
+  const path = `/v1/messages?${options.isGroup ? 'group=true&' : ''}${readReceipt ? 'receipt=true&' : ''}since=${since}`
+  let outcome: { readonly mayBeStored: boolean } | undefined = { mayBeStored: true }
+  try {
+    const reply = await exchange(context, { path, json: `[${texts.join()}]` }).catch((error: unknown) => {
+      outcome = { mayBeStored: !(error instanceof ClientError && isUnsent(error)) }
+      throw error
+    })
+    if (reply.status >= 300) {
+      outcome = { mayBeStored: reply.nodeId !== link.nodeId || !isStoringNothing(reply) }
+      return reply
+    }
+    readReceipt?.(reply)
+    const listed = duplicatesByPart(context, reply, parts)
+    await findEarlierCopies(context, link, parts, { listed, minHeight: reply.minHeight ?? 1 })
+    outcome = undefined
+    onAcknowledged(link, parts, reply, listed)
+    return reply
+  } finally {
+    for (const { entry } of parts) {
+      if (outcome !== undefined) entry.endWrite(outcome)
+      queue.afterWrite(entry, link.node)
+    }
+  }
+}
+
+/** A node may have stored a part before any other 503, and all before a 408. */
+function isStoringNothing({ status, body }: Reply): boolean {
+  const isRefusal = status >= 400 && status < 500 && status !== 408
+  const isUnready = problemOf(body).code === 'no-validator' && !isDiskStalled({ body })
+  return isRefusal || isUnready || Object(body).nothingStored === true
+}
+
+/** Checks that the response acknowledges the ids that were sent, because a cache or a proxy may repeat an earlier response.
+ *  @returns the messages of each part that the node already had. @throws ClientError */
+function duplicatesByPart({ endpoints }: OneNode, reply: Reply, parts: readonly Part[]): number[][] {
+  const { ids, duplicates } = bodyOf<{ readonly ids: MessageId[]; readonly duplicates?: unknown }>(
+    reply,
+    'ids',
+  )
+  // The test doubles that programs pass as `fetch` name no chain, and make up names that cannot pass for ids.
+  const isMadeUp = (id: unknown) =>
+    endpoints.genesisHash === undefined && typeof id === 'string' && !isHexOf(id, 32)
+  const known = new Set(Array.isArray(duplicates) ? duplicates : [])
+  const count = parts.reduce((sum, { indexes }) => sum + indexes.length, 0)
+  const invalid = () =>
+    new ClientError('bad-reply', `${reply.node} acknowledged other messages than those sent`, reply)
+  if (!Array.isArray(ids) || ids.length !== count) throw invalid()
+  let position = 0
+  return parts.map(({ entry, indexes }) =>
+    indexes.filter((at) => {
+      const id = ids[position] as MessageId
+      if (id !== entry.ids[at]) {
+        if (entry.ids[at] !== undefined && !isMadeUp(id)) throw invalid()
+        entry.states[at] = { ...(entry.states[at] as MessageState), id }
+      }
+      return known.has(position++)
+    }),
+  )
+}
+
+/** A duplicate may be the client's own copy. It is not if it was final before the first attempt, so this looks those up. */
+async function findEarlierCopies(
+  context: OneNode,
+  { sending: { anchor } }: Link,
+  parts: readonly Part[],
+  { listed, minHeight }: { readonly listed: readonly number[][]; readonly minHeight: number },
+): Promise<void> {
+  const isAmbiguous = ({ isAcknowledged, copies, retried, firstHeight }: Entry) =>
+    !isAcknowledged && (copies > 1 || retried !== undefined) && minHeight < firstHeight
+  const asked = parts.flatMap(({ entry }, at) =>
+    listed[at]?.length && isAmbiguous(entry) ? { entry, indexes: listed[at] } : [],
+  )
+  if (asked.length === 0) return
+  const { states } = await lookUp(context, anchor, { ids: idsOf(asked), isProven: false })
+  let position = 0
+  for (const { entry, indexes } of asked)
+    entry.notePositions(new Map(indexes.map((at) => [at, states[position++] ?? {}])))
+}
+
+function onAcknowledged(link: Link, parts: readonly Part[], reply: Reply, listed: readonly number[][]): void {
+  const { context, anchor } = link.sending
+  const nowMs = context.now()
+  if (link.held.size === 0) link.headSinceMs = nowMs
+  link.activeAtMs = nowMs
+  link.hasAcknowledged = true
+  link.watermark = watermarkOf(reply)
+  for (const [at, { entry }] of parts.entries()) {
+    entry.endAcknowledged(listed[at] ?? [])
+    entry.stuckSinceMs = undefined
+    entry.refusals?.delete(link.node)
+    if (anchor.sets !== undefined && !entry.isAcknowledged && entry.repeats.length > 0) link.isDoubted = true
+    if (link.due.delete(entry)) link.held.set(entry, reply.ticket ?? Infinity)
+    if (link.isAwaited(entry)) link.watcherBell.ring()
+  }
+}

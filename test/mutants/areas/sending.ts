@@ -1,0 +1,106 @@
+// Faults of the client's queue, its links and its watcher.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'link-names-no-node',
+    patch: { file: 'client/writing/link.ts', from: 'run({ ...own, nodeId: this.nodeId })', to: 'run(own)' },
+    killedBy: 'a writer stays with the node of a balancer',
+  },
+  {
+    name: 'acknowledgement-unchecked',
+    patch: {
+      file: 'client/writing/writer.ts',
+      from: '&& !isMadeUp(id)) throw invalid()',
+      to: '&& false) throw invalid()',
+    },
+    killedBy: 'an acknowledgement counts only with the ids of the messages',
+  },
+  {
+    name: 'call-overtakes-paused-one',
+    patch: { file: 'client/writing/link.ts', from: 'for (const key of entry.keys) blocked.add(key)', to: '' },
+    killedBy: 'a throttled namespace holds up no other',
+  },
+  {
+    name: 'refusal-blames-the-first-call',
+    patch: {
+      file: 'client/writing/refusals.ts',
+      from: 'parts.length === 1 ? [parts[0] as Part] : []',
+      to: '[parts[0] as Part]',
+    },
+    killedBy: 'an invalid or forbidden message fails only its own call',
+  },
+  {
+    name: 'quota-fails-all-sharers',
+    patch: {
+      file: 'client/writing/refusals.ts',
+      from: 'error instanceof OverQuota && parts.length > 1',
+      to: 'false',
+    },
+    killedBy: 'calls that the quota covers are accepted',
+  },
+  {
+    name: 'empty-array-is-sent',
+    patch: {
+      file: 'client/writing/send-many.ts',
+      from: 'messages.length === 0 ? Promise.resolve([]) : ',
+      to: '',
+    },
+    killedBy: 'an empty group does not end sendMany',
+  },
+  {
+    name: 'resend-gets-a-new-since',
+    patch: {
+      file: 'client/writing/entry.ts',
+      from: 'if (this.copies++ === 0) this.firstHeight',
+      to: 'if (this.copies++ >= 0) this.firstHeight',
+    },
+    killedBy: 'a first request has a since, and a resend keeps it',
+  },
+  {
+    name: 'lagging-node-gets-writes',
+    patch: {
+      file: 'client/writing/anchor.ts',
+      from: 'if (tip.height < anchor.height) {',
+      to: 'if (false) {',
+    },
+    killedBy: 'a node that is behind the anchor gets no write',
+  },
+  {
+    name: 'own-copy-is-a-duplicate',
+    patch: {
+      file: 'client/writing/entry.ts',
+      from: 'this.#acknowledgedCount === this.copies ?',
+      to: 'true ?',
+    },
+    killedBy: 'equal messages in one call, and those that a node knows, are marked',
+  },
+  {
+    name: 'queued-repeat-is-sent',
+    patch: {
+      file: 'client/writing/queue.ts',
+      from: 'inCall.has(at) || isQueued(ids[at])',
+      to: 'inCall.has(at)',
+    },
+    killedBy: 'sendMany stops at a repeat in its input',
+  },
+  {
+    name: 'retry-of-send-many-is-a-duplicate',
+    patch: {
+      file: 'client/writing/send-many.ts',
+      from: 'for (const each of yielded) sender.queue.remember(each)',
+      to: '',
+    },
+    killedBy: 'the retry of a sendMany that failed succeeds once',
+  },
+  {
+    name: 'position-is-not-proven',
+    patch: { file: 'client/writing/lookup.ts', from: 'isProven ? anchor.sets : undefined', to: 'undefined' },
+    killedBy: 'a wait refuses a position that its proof does not show',
+  },
+  {
+    name: 'close-does-not-wait',
+    patch: { file: 'client/writing/sender.ts', from: 'if (entries.length === 0) return', to: 'return' },
+    killedBy: 'close waits until what was sent is final',
+  },
+] satisfies Mutant[]

@@ -1,0 +1,171 @@
+// What a connection adds to the queue: duplicates in `sendMany`, proofs for every wait, and `close`. The conformance suite has
+// the rules that all clients share.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { connect } from '../../../../src/index.ts'
+import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
+import { provenChain } from '../../../support/proven-chain.ts'
+import { waitFor } from '../../../support/wait.ts'
+
+const entry = (data: string, more = {}) => ({ namespace: 'log', data, ...more })
+const problem = (status: number, code: string) =>
+  Response.json({ type: `urn:diseq:problem:${code}` }, { status })
+
+/** @param intercept may answer a request in the node's place, or change the node's response. */
+async function aNetwork(intercept = (_path, pass) => pass(), more = {}) {
+  const node = new ChainNode(await provenChain({ validatorCount: 1 }))
+  const [reach, paths] = [fetchOf({ 'http://a': node }), [] as string[]]
+  const fetch = (url, init) => {
+    const { pathname } = new URL(url)
+    paths.push(pathname)
+    return intercept(pathname, () => reach(url, init))
+  }
+  const finalize = async () => {
+    await waitFor('a submission', () => node.waiting.length > 0)
+    node.waiting = [...new Map(node.waiting.map((each) => [`${each.data} ${each.timestamp}`, each])).values()]
+    await node.makeBlock()
+    node.finalise()
+  }
+  const texts = () =>
+    node.submissions.flatMap(({ messages }) => messages.map(({ data }) => `${Buffer.from(data)}`))
+  const diseq = await connect({
+    nodes: 'http://a',
+    fetch,
+    trust: node.chain.trust,
+    onFailure: () => {},
+    ...more,
+  })
+  return { node, diseq, paths, finalize, texts }
+}
+
+/** Makes the node look like release 0.9.0, with an account that may read this much. */
+const asEarlier = (read: string) => async (path, pass) => {
+  if (path === '/v1/messages/proofs') return problem(405, 'method-not-allowed')
+  if (path === '/v1/account') return Response.json({ read })
+  const response = await pass()
+  for (const name of ['diseq-ticket', 'diseq-settled']) response.headers.delete(name)
+  return response
+}
+
+test('sendMany stops at a repeat in its input, says what was stored, and fails again on a retry', async () => {
+  const { diseq, texts } = await aNetwork()
+  const input = ['a', 'b', 'a', 'c'].map((text) => entry(text))
+  const error = await diseq.sendMany(input).catch((thrown) => thrown)
+  assert.deepEqual(
+    [error.code, error.duplicates, error.stored, error.ids.length],
+    ['duplicate', [2], [0, 1], 2],
+  )
+  assert.match(error.message, /timestamp.*repeatsAreRetries/)
+  await assert.rejects(diseq.sendMany(input), { code: 'duplicate', duplicates: [0], stored: [] })
+  assert.deepEqual(texts(), ['a', 'b'])
+})
+
+test('the retry of a sendMany that failed succeeds once, although it repeats what was sent', async () => {
+  const { diseq, finalize } = await aNetwork()
+  async function* input(isBroken: boolean) {
+    yield* [entry('a'), entry('b')]
+    if (isBroken) {
+      await finalize()
+      await diseq.client.flush()
+      throw new Error('the database is down')
+    }
+    yield entry('c')
+  }
+  await assert.rejects(diseq.sendMany(input(true)), /database is down/)
+  assert.equal((await diseq.sendMany(input(false))).length, 3)
+  await assert.rejects(diseq.sendMany(input(false)), { code: 'duplicate' })
+})
+
+test('a wait costs one request for all the messages of a block, and no proof of a single one', async () => {
+  const { diseq, paths, finalize } = await aNetwork()
+  const sending = diseq.send(
+    Array.from({ length: 50 }, (_, at) => entry(`${at}`)),
+    { wait: 'final' },
+  )
+  await finalize()
+  assert.deepEqual(
+    (await sending).map(({ index }) => index),
+    [...Array(50).keys()],
+  )
+  assert.deepEqual(new Set(paths), new Set(['/v1/status', '/v1/messages', '/v1/messages/proofs']))
+})
+
+test('a wait refuses a position that its proof does not show', async () => {
+  for (const change of [(states) => states.reverse(), (states) => states.map(() => states[0])]) {
+    const { diseq, finalize } = await aNetwork(async (path, pass) => {
+      const response = await pass()
+      if (path !== '/v1/messages/proofs') return response
+      const body = await response.json()
+      const positions = change(body.messages.map(({ id: _, ...position }) => position))
+      return Response.json(
+        { ...body, messages: body.messages.map(({ id }, at) => ({ id, ...positions[at] })) },
+        response,
+      )
+    })
+    const sending = assert.rejects(diseq.send([entry('a'), entry('b')], { wait: 'final' }), {
+      code: 'bad-proof',
+      mayBecomeFinal: true,
+    })
+    await finalize()
+    await sending
+    await diseq.close()
+  }
+})
+
+test('a node of release 0.9.0 proves each message, or gets none that it could not prove', async () => {
+  const reader = await aNetwork(asEarlier('own'))
+  const sending = reader.diseq.send([entry('a'), entry('b')], { wait: 'final' })
+  await reader.finalize()
+  assert.deepEqual(
+    (await sending).map(({ index }) => index),
+    [0, 1],
+  )
+  assert.equal(reader.paths.filter((path) => path.endsWith('/proof')).length, 2)
+
+  const writer = await aNetwork(asEarlier('none'))
+  const refusal = { status: 403, mayBecomeFinal: false, message: /upgrade it/ }
+  await assert.rejects(writer.diseq.send(entry('a'), { wait: 'final' }), refusal)
+  await writer.diseq.send(entry('b'))
+  await Promise.all([writer.diseq.close(), writer.finalize()])
+  assert.deepEqual(writer.texts(), ['b'])
+})
+
+test('close waits until what was sent is final, or names what is not', async () => {
+  const { diseq, finalize } = await aNetwork()
+  await diseq.send(entry('a'))
+  let isClosed = false
+  const closing = diseq.close().then(() => (isClosed = true))
+  await assert.rejects(diseq.send(entry('b')), { code: 'aborted', mayBecomeFinal: false })
+  assert.equal(isClosed, false)
+  await finalize()
+  await closing
+
+  const halted = await aNetwork()
+  const { id } = await halted.diseq.send(entry('a'))
+  await assert.rejects(halted.diseq.close({ timeoutMs: 1 }), {
+    code: 'timeout',
+    ids: [id],
+    mayBecomeFinal: true,
+  })
+})
+
+test('a process exits although its messages are pending, or its node has gone', async () => {
+  const program = `
+    import { Client } from ${JSON.stringify(new URL('../../../../src/client/index.ts', import.meta.url).href)}
+    for (const isGone of [false, true]) {
+      let isSent = false
+      const fetch = async (url, { body }) => {
+        if (isSent && isGone) throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } })
+        isSent ||= url.includes('/messages?')
+        return Response.json({ ids: ['x'], messages: [{ id: 'x', state: 'pending' }] })
+      }
+      const client = new Client({ nodes: ['http://a'], fetch })
+      await client.send({ data: Uint8Array.of(1) })
+      console.log(await client.wait('x', { timeoutMs: 1 }).catch(({ code }) => code))
+      await client.send({ data: Uint8Array.of(2) }, { wait: true, timeoutMs: 300 }).catch(() => {})
+    }`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
+  assert.equal(stdout.split('\n').length, 3)
+})
