@@ -22,7 +22,7 @@ export const parts = {
   ],
   bench: ['full/paired-cost', 'full/tcp-links'],
   cli: ['full/process/starters', 'full/process/states', 'full/position-file'],
-  clients: ['full/cpu/readers', 'full/http/credentials', 'full/real-delivery'],
+  clients: ['full/cpu/readers', 'full/http/credentials', 'full/python-delivery', 'full/real-delivery'],
   consensus: [
     'full/cpu/spec-searches',
     'full/simulation/exhaustive-search',

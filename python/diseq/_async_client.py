@@ -21,13 +21,11 @@ from ._failover import POLL_SECONDS, Failover
 from ._groups import require_whole_groups
 from ._items import Cursor, Item
 from ._messages import MAX_REQUEST_MESSAGES, Message, Position, Sent, id_of, require_message
-from ._mistakes import check_nonce
 from ._node import Node, Request
-from ._order import Order
-from ._outbox import LINGER_SECONDS, Outbox
 from ._proofs import Proofs
+from ._queue import Queue
 from ._reading import Closes, Reading, subject_of
-from ._session import Session
+from ._sending import LINGER_SECONDS, Sending
 from ._signing import Sender
 from ._submission import Stream, Submission
 from ._tasks import require_timeout
@@ -45,12 +43,14 @@ class AsyncClient:
     """A connection to a network, for asyncio. Create one and share it between tasks. Durations are in seconds.
 
     nodes: a URL or several, in failover order; or a mapping from each URL to its token.
-    trust: required by `sign`, `proof` and `consume`.
+    trust: required by `sign`, `proof` and `consume`. With it, `wait` and `close` succeed only with a proof.
     token: an account's token, for a single node.
     token_file: one token, or a line `URL TOKEN` for each node. It is reread after a rotation.
     timeout: how long a node may be silent. A call's own `timeout` limits the whole call instead.
     busy_timeout: how long to retry while nodes are busy, or are down after one has responded.
     ssl_context: for a client certificate or a private authority.
+    repeats_are_retries: a message without a timestamp that repeats an earlier one succeeds, and is sequenced once.
+        By default it raises DuplicateError.
     """
 
     def __init__(
@@ -63,6 +63,7 @@ class AsyncClient:
         timeout: float = 30,
         busy_timeout: float = 60,
         ssl_context: ssl.SSLContext | None = None,
+        repeats_are_retries: bool = False,
     ) -> None:
         urls = [nodes] if isinstance(nodes, str) else list(dict.fromkeys(nodes))
         if not urls or not all(isinstance(url, str) for url in urls):
@@ -73,6 +74,8 @@ class AsyncClient:
             raise TypeError('trust: expected diseq.Trust(genesis)')
         if isinstance(nodes, Mapping) + (token is not None) + (token_file is not None) > 1:
             raise ValueError('pass only one of token, token_file and a mapping of URLs to tokens')
+        if not isinstance(repeats_are_retries, bool):
+            raise TypeError('repeats_are_retries: expected True or False')
         if token_file == '':
             raise ValueError('token_file: expected a file name')
         # Loading the system's certificates is slow.
@@ -86,26 +89,31 @@ class AsyncClient:
         genesis_hash = trust.genesis_hash if trust else None
         self._failover = Failover(self._nodes, busy_timeout=busy_timeout, genesis_hash=genesis_hash)
         self._proofs = Proofs(self._failover, trust) if trust else None
-        self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
+        self._repeats_are_retries = repeats_are_retries
+        self._sessions: dict[asyncio.AbstractEventLoop, Sending] = {}
         self._closes = Closes()
 
     async def __aenter__(self) -> 'AsyncClient':
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        await self._close(None, error)
 
     async def close(self) -> None:
-        """Ends the running calls with AbortedError, and closes the connections. A later call opens new ones.
+        """Ends the running calls with AbortedError, waits until the acknowledged messages are final, and closes the
+        connections. A later call opens new ones. A running consumer without `last` ends without an error.
 
-        Messages that are under way get half a second. A running consumer without `last` ends without an error.
+        Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """
-        await self._close(None)
+        await self._close(None, None)
 
     async def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
-        """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
-        with Submission([message], timeout) as submission:
-            return (await self._session().outbox.send(submission))[0]
+        """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace.
+
+        Raises DuplicateError if it has no timestamp, and repeats an earlier message.
+        """
+        with Submission(self._failover, [message], timeout) as submission:
+            return (await self._session().send(submission))[0]
 
     async def send_many(
         self,
@@ -118,20 +126,20 @@ class AsyncClient:
 
         Each request waits for the account's quota for up to `quota_timeout`, or `busy_timeout` if that is longer.
         """
-        outbox = self._session().outbox
-        with Stream(timeout, quota_timeout, outbox.advance) as stream:
-            outbox.advance(stream)
+        sending = self._session()
+        with Stream(self._failover, timeout, quota_timeout, sending.advance) as stream:
+            sending.advance(stream)
             try:
                 if isinstance(messages, AsyncIterable):
-                    await _feed_async(outbox, stream, messages)
+                    await _feed_async(sending, stream, messages)
                 else:
-                    await _feed(outbox, stream, messages)
-                return await outbox.send(stream)
+                    await _feed(sending, stream, messages)
+                return await sending.send(stream)
             except BaseException as error:
                 # The error keeps this frame alive. Without the name, a generator that only this call has is closed at
                 # once. One that the caller has too stays open, so that it can be continued after `unsent`.
                 del messages
-                await outbox.salvage(stream, error)
+                await sending.salvage(stream, error)
                 raise
 
     async def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
@@ -139,11 +147,11 @@ class AsyncClient:
 
         A message that is also sent outside the group may split it. `wait_many` checks the result for that.
         """
-        with Submission(messages, timeout, is_group=True) as submission:
-            return await self._session().outbox.send(submission)
+        with Submission(self._failover, messages, timeout, is_group=True) as submission:
+            return await self._session().send(submission)
 
     async def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
-        """The position of a message or id, once a node reports it as final. Resends it if its node has lost it.
+        """The position of a message or id, once it is final. With `trust`, it is proven.
 
         Raises WaitTimeoutError, or NotSequencedError if it can no longer become final.
         """
@@ -165,13 +173,11 @@ class AsyncClient:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
         A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
-        `expires_at` gets no timestamp, so give it one, or equal messages count once.
+        `expires_at` needs a timestamp of its own.
         """
         trust = self._require_proofs('sign').trust
         if require_message(message).expires_at is None:
             message = with_expiry(message, await self.expiry(timeout=timeout))
-        else:
-            check_nonce(message)
         return sender.sign(message, trust)
 
     async def expiry(self, *, timeout: float = math.inf) -> int:
@@ -255,18 +261,21 @@ class AsyncClient:
         ask = partial(self._failover.call, request=Request(path.removeprefix('/v1/'), query))
         return await self._session().calls.run(self._failover.run(ask), timeout)
 
-    async def _close(self, exiting_thread: int | None) -> None:
+    async def _close(self, exiting_thread: int | None, cause: BaseException | None) -> None:
         self._closes.add(exiting_thread)
-        await self._session().close()
+        await self._session().close(cause)
 
-    def _session(self, loop: asyncio.AbstractEventLoop | None = None) -> Session:
-        """A forked child has another loop, and starts afresh. A loop that follows a closed one continues its order."""
+    def _session(self, loop: asyncio.AbstractEventLoop | None = None) -> Sending:
+        """A forked child has another loop, and starts afresh. A loop that follows a closed one continues its queue."""
         loop = loop or asyncio.get_running_loop()
         if session := self._sessions.get(loop):
             return session
         ended = [self._sessions.pop(each, None) for each in list(self._sessions) if each.is_closed()]
-        order = next((each.order for each in ended if each), Order(self._failover))
-        return self._sessions.setdefault(loop, Session(self._failover, order, loop))
+        last = next(filter(None, ended), None)
+        queue = last.queue if last else Queue(repeats_are_retries=self._repeats_are_retries)
+        return self._sessions.setdefault(
+            loop, Sending(self._failover, self._proofs, queue, last.anchor if last else None)
+        )
 
     def _reading(
         self,
@@ -290,20 +299,20 @@ class AsyncClient:
 
 
 def with_expiry(message: Message, expires_at: int) -> Message:
-    return replace(message, expires_at=expires_at, timestamp=message.timestamp or secrets.randbits(32))
+    return replace(message, expires_at=expires_at, timestamp=message.timestamp or 1 + secrets.randbelow(2**32 - 1))
 
 
-async def _feed(outbox: Outbox, stream: Stream, messages: Iterable[Message]) -> None:
+async def _feed(sending: Sending, stream: Stream, messages: Iterable[Message]) -> None:
     taken_at = time.monotonic()
     try:
-        for stream.entries[-1] in messages:
+        for stream.slots[-1] in messages:
             must_wait = stream.put()
             # This source blocks the event loop, so what it gave must be sent before it is asked again.
             if time.monotonic() - taken_at >= LINGER_SECONDS and not isinstance(messages, list | tuple):
-                await outbox.flush(stream)
+                await sending.flush(stream)
                 taken_at = time.monotonic()
             elif must_wait:
-                await outbox.room(stream)
+                await sending.room(stream)
                 taken_at = time.monotonic()
             elif stream.count % _SLICE_MESSAGES == 0:
                 await asyncio.sleep(0)
@@ -311,13 +320,13 @@ async def _feed(outbox: Outbox, stream: Stream, messages: Iterable[Message]) -> 
         del messages  # As in `send_many`.
 
 
-async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Message]) -> None:
+async def _feed_async(sending: Sending, stream: Stream, messages: AsyncIterable[Message]) -> None:
     """In a task, so that an error, the deadline or `close` also ends a wait for the source."""
 
     async def feed(sources: list[AsyncIterable[Message]]) -> None:
-        async for stream.entries[-1] in sources.pop():
+        async for stream.slots[-1] in sources.pop():
             if stream.put():
-                await outbox.room(stream)
+                await sending.room(stream)
             elif stream.count % _SLICE_MESSAGES == 0:
                 await asyncio.sleep(0)
 

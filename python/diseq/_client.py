@@ -15,7 +15,6 @@ from ._delivery import Delivery
 from ._errors import waiting
 from ._items import Cursor, Item
 from ._messages import Message, Position, Sent, require_message
-from ._mistakes import check_nonce
 from ._reading import subject_of
 from ._signing import Sender
 from ._submission import Stream, Submission
@@ -27,12 +26,14 @@ class Client:
     """A connection to a network. Create one and share it between threads and forks. Durations are in seconds.
 
     nodes: a URL or several, in failover order; or a mapping from each URL to its token.
-    trust: required by `sign`, `proof` and `consume`.
+    trust: required by `sign`, `proof` and `consume`. With it, `wait` and `close` succeed only with a proof.
     token: an account's token, for a single node.
     token_file: one token, or a line `URL TOKEN` for each node. It is reread after a rotation.
     timeout: how long a node may be silent. A call's own `timeout` limits the whole call instead.
     busy_timeout: how long to retry while nodes are busy, or are down after one has responded.
     ssl_context: for a client certificate or a private authority.
+    repeats_are_retries: a message without a timestamp that repeats an earlier one succeeds, and is sequenced once.
+        By default it raises DuplicateError.
     """
 
     def __init__(
@@ -45,6 +46,7 @@ class Client:
         timeout: float = 30,
         busy_timeout: float = 60,
         ssl_context: ssl.SSLContext | None = None,
+        repeats_are_retries: bool = False,
     ) -> None:
         self._core = AsyncClient(
             nodes,
@@ -54,33 +56,38 @@ class Client:
             timeout=timeout,
             busy_timeout=busy_timeout,
             ssl_context=ssl_context,
+            repeats_are_retries=repeats_are_retries,
         )
-        # The threads that are leaving a `with` block.
-        self._exiting: set[int] = set()
+        # The threads that are leaving a `with` block, each with its exception.
+        self._exiting: dict[int, BaseException | None] = {}
 
     def __enter__(self) -> 'Client':
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self._exiting.add(threading.get_ident())
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        self._exiting[threading.get_ident()] = error
         try:
             self.close()
         finally:
-            self._exiting.discard(threading.get_ident())
+            self._exiting.pop(threading.get_ident(), None)
 
     def close(self) -> None:
-        """Ends the running calls with AbortedError, and closes the connections. A later call opens new ones.
+        """Ends the running calls with AbortedError, waits until the acknowledged messages are final, and closes the
+        connections. A later call opens new ones. A running consumer without `last` ends without an error.
 
-        Messages that are under way get half a second. A running consumer without `last` ends without an error.
+        Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """
         # No other call can be running by then.
         if not sys.is_finalizing():
             thread = threading.get_ident()
-            background().run(self._core._close(thread if thread in self._exiting else None))
+            background().run(self._core._close(thread if thread in self._exiting else None, self._exiting.get(thread)))
 
     def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
-        """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
-        return self._send(Submission([message], timeout))[0]
+        """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace.
+
+        Raises DuplicateError if it has no timestamp, and repeats an earlier message.
+        """
+        return self._send(Submission(self._core._failover, [message], timeout))[0]
 
     def send_many(
         self, messages: Iterable[Message], *, quota_timeout: float | None = math.inf, timeout: float = math.inf
@@ -90,24 +97,24 @@ class Client:
         Each request waits for the account's quota for up to `quota_timeout`, or `busy_timeout` if that is longer.
         """
         thread = background()
-        outbox = self._core._session(thread.loop).outbox
+        sending = self._core._session(thread.loop)
 
         def advance(stream: Stream) -> None:
-            thread.loop.call_soon_threadsafe(outbox.advance, stream)
+            thread.loop.call_soon_threadsafe(sending.advance, stream)
 
-        with Stream(timeout, quota_timeout, advance) as stream:
+        with Stream(self._core._failover, timeout, quota_timeout, advance) as stream:
             try:
                 advance(stream)
-                for stream.entries[-1] in messages:
+                for stream.slots[-1] in messages:
                     if stream.put():
-                        thread.run(outbox.room(stream))
+                        thread.run(sending.room(stream))
                     # A slow source may not block this call for hours, and warnings cannot wait that long.
                     elif thread.records:
                         thread.emit_records()
-                return thread.run(outbox.send(stream))
+                return thread.run(sending.send(stream))
             except BaseException as error:
                 del messages  # As in AsyncClient.
-                thread.run(outbox.salvage(stream, error))
+                thread.run(sending.salvage(stream, error))
                 raise
 
     def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
@@ -115,10 +122,10 @@ class Client:
 
         A message that is also sent outside the group may split it. `wait_many` checks the result for that.
         """
-        return self._send(Submission(messages, timeout, is_group=True))
+        return self._send(Submission(self._core._failover, messages, timeout, is_group=True))
 
     def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
-        """The position of a message or id, once a node reports it as final. Resends it if its node has lost it.
+        """The position of a message or id, once it is final. With `trust`, it is proven.
 
         Raises WaitTimeoutError, or NotSequencedError if it can no longer become final.
         """
@@ -134,13 +141,11 @@ class Client:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
         A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
-        `expires_at` gets no timestamp, so give it one, or equal messages count once.
+        `expires_at` needs a timestamp of its own.
         """
         trust = self._core._require_proofs('sign').trust
         if require_message(message).expires_at is None:
             message = with_expiry(message, self.expiry(timeout=timeout))
-        else:
-            check_nonce(message)
         return sender.sign(message, trust)
 
     def expiry(self, *, timeout: float = math.inf) -> int:
@@ -216,12 +221,12 @@ class Client:
 
     def _send(self, submission: Submission) -> list[Sent]:
         thread = background()
-        outbox = self._core._session(thread.loop).outbox
+        sending = self._core._session(thread.loop)
 
         def start(on_end: Callable[[], object]) -> None:
             submission.on_end = on_end
-            outbox.complete(submission)
+            sending.complete(submission)
 
         with submission:
-            thread.block(start, lambda: outbox.end(submission))
+            thread.block(start, lambda: sending.abandon(submission))
             return submission.result()

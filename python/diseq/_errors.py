@@ -2,12 +2,13 @@
 
 import copy
 import socket
-from collections.abc import Iterator, Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from ._messages import Message, Sent
-from ._verifier.refusals import Refused
+from ._verifier.refusals import Refused, printable
 
 E = TypeVar('E', bound=BaseException)
 
@@ -23,7 +24,9 @@ class Error(Exception):
     """Whether a node may have stored some of `unsent`; after a wait, whether any of its messages may become final."""
     index: int | None = None
     """Which of the call's messages a node refused or reported as not sequenced, counted from 0, if it named one."""
-    # The same, counted from the start of the request, which other calls may share.
+    ids: Sequence[str] = ()
+    """After `close`: the acknowledged messages that are not known to be final."""
+    # The same as `index`, counted from the start of the request, which other calls may share.
     _index_in_request: int | None = None
     # A retry at the same node cannot help.
     _is_permanent = False
@@ -33,8 +36,6 @@ class Error(Exception):
     _is_recovering = False
     # If a repeat is too old for the node: the lowest `since` that it accepts.
     _min_since: float = 0
-    # The node will be used after all, unless another one succeeds first.
-    _is_provisional = False
     # The node's reason code, if it is not ready and later blocks may have what it did not find.
     _not_ready: str | None = None
 
@@ -50,6 +51,7 @@ class Error(Exception):
         """The node's URL, without credentials."""
         self.status = status
         """The HTTP status, if there was a response."""
+        self._at = time.monotonic()
 
     @property
     def _is_lasting(self) -> bool:
@@ -75,6 +77,15 @@ class RefusedError(Error):
 
 class DeniedError(RefusedError):
     """No node accepts the credentials (401), or the account lacks the right (403)."""
+
+
+class DuplicateError(Error):
+    """Messages without a timestamp repeat earlier ones, and so would not be sequenced. `ids` are those of `stored`."""
+
+    duplicates: Sequence[int] = ()
+    """The indexes of the repeats among the call's messages. `index` is the first."""
+    stored: Sequence[int] = ()
+    """The indexes of the other messages that a node has acknowledged."""
 
 
 class VerificationError(Error):
@@ -108,20 +119,34 @@ def aborted() -> Error:
 def too_old(node: str, min_since: float) -> Error:
     why = 'may have pruned blocks in which the messages are final; look them up at an archive node'
     error = UnavailableError(f'{node} {why}', code='pruned', node=node, status=410)
-    error._is_undelivered, error._min_since = True, min_since
+    error._min_since = min_since
     return error
 
 
 def busy(node: str, why: str, code: str) -> Error:
     """The client has found that the node cannot take a request yet."""
     error = BusyError(f'{node} {why}', code=code, node=node)
-    error._is_undelivered, error.retry_after = True, 0
+    error.retry_after = 0
     return error
 
 
-def may_be_stored(error: Error) -> bool:
-    """Whether a node may have stored messages of the request that failed with this error."""
-    return isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
+def not_sequenced(node: str, state: Mapping[str, Any]) -> Error:
+    why = printable(f'{state["state"]}: {state["reason"]}' if 'reason' in state else state['state'])
+    return NotSequencedError(f'{node} says that it is {why}', code=state['state'], node=node)
+
+
+def duplicate(duplicates: Sequence[int], stored: Sequence[int], ids: Sequence[str], node: str | None = None) -> Error:
+    listed = ', '.join(map(str, duplicates[:5])) + (f' and {len(duplicates) - 5} more' if len(duplicates) > 5 else '')
+    repeats = (
+        f'messages {listed} repeat earlier ones' if len(duplicates) > 1 else f'message {listed} repeats an earlier one'
+    )
+    remedies = (
+        'give each message its own timestamp; if repeats are retries, pass repeats_are_retries=True to the client'
+    )
+    others = f'; {len(stored)} of the others got stored' if stored else ''
+    error = DuplicateError(f'{repeats}{others}. To send equal data again, {remedies}', code='duplicate', node=node)
+    error.duplicates, error.stored, error.ids, error.index = duplicates, stored, ids, duplicates[0]
+    return error
 
 
 def copy_of(error: E) -> E:
@@ -169,7 +194,7 @@ def waiting() -> Iterator[None]:
     try:
         yield
     except BaseException as error:
-        if not isinstance(error, NotSequencedError):
+        if not isinstance(error, NotSequencedError | DuplicateError):
             vars(error)['may_become_final'] = True
         # From a wait, the code `timeout` means that a node did respond.
         if isinstance(error, DeadlineError):

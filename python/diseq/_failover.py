@@ -10,11 +10,9 @@ import math
 import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any, TypeGuard, TypeVar
-from weakref import WeakMethod
 
 from ._background import log
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
@@ -31,7 +29,7 @@ POLL_SECONDS = 0.25
 # has, which is asked later by the head start. So a slow link or a busy client makes no node look frozen.
 _SILENCE_SECONDS, _HEAD_START_SECONDS, _PROBE_SECONDS = 0.6, 0.8, 5
 # A node that asks for a longer pause is left, because another may have room or quota.
-_SHORT_PAUSE_SECONDS = 2
+SHORT_PAUSE_SECONDS = 2
 # An operator may raise a quota, so a long pause is cut short.
 _MAX_PAUSE_SECONDS = 30
 # How long a call retries in silence, and the time between such warnings.
@@ -78,17 +76,6 @@ class Failover:
         self._warned_at = -math.inf
         self._asked: dict[asyncio.Task[Any] | None, Node] = {}
         self._probes = Sharing()
-        self._status_listeners: set[WeakMethod[Callable[[int], None]]] = set()
-
-    def listen_to_statuses(self, method: Callable[[int], None]) -> None:
-        """While its object lives, calls the method with the next height of every status read, from any thread."""
-        self._status_listeners.add(WeakMethod(method, self._status_listeners.discard))
-
-    def _announce(self, status: dict[str, Any]) -> None:
-        if isinstance(final_height := status.get('finalHeight'), int) and final_height >= 0:
-            for reference in self._status_listeners.copy():
-                if listener := reference():
-                    listener(final_height + 1)
 
     def patience(self, deadline: float = math.inf, quota_timeout: float = 0) -> Patience:
         now = time.monotonic()
@@ -119,33 +106,34 @@ class Failover:
             try:
                 result = await action(node)
             except Error as error:
-                if _is_invalid(error):
-                    self._report(errors)
+                if is_invalid(error):
+                    self.report(errors)
                     raise RoundError([error]) from None
                 errors.append(error)
-                # It may yet go down for a moment, as when it ends a state sync, and the call must outlast that.
-                if error._is_recovering:
-                    self._answered.add(node.url)
                 # A node that lacks something is only behind.
                 if error.status == 404:
                     continue
-                log(logging.INFO, str(error))
+                self.note_failure(node, error)
                 if _is_short_pause(error, min(patience.until, patience.leave_busy_node_at)):
                     break
-                self._demote(node)
+                self.demote(node)
             except asyncio.CancelledError:
-                self._report(errors)
+                self.report(errors)
                 raise
             else:
-                self._report(errors)
+                self.report(errors)
                 return result
             finally:
                 del self._asked[task]
-        if any(error._is_provisional for error in errors):
-            return await self.round(action, patience, last)
         failure = RoundError(errors)
-        self._report([error for error in errors if error is not failure.most_telling])
+        self.report([error for error in errors if error is not failure.most_telling])
         raise failure
+
+    def note_failure(self, node: Node, error: Error) -> None:
+        log(logging.INFO, str(error))
+        # It may yet go down for a moment, as when it ends a state sync, and the call must outlast that.
+        if error._is_recovering:
+            self._answered.add(node.url)
 
     def url_awaited_by(self, task: asyncio.Task[Any] | None) -> str:
         """Of the node that a task is asking, or else of the one that it would ask next."""
@@ -153,14 +141,14 @@ class Failover:
 
     def retry_time(self, failure: RoundError, patience: Patience) -> float | None:
         """When the next round is due, or None if the call gives up. Waiting for a quota costs no patience."""
-        pauses = [error.retry_after for error in failure.errors if _is_over_quota(error)]
+        pauses = [_pause_left(error) for error in failure.errors if _is_over_quota(error)]
         pauses = [pause for pause in pauses if failure.at + pause <= patience.for_quota_until]
         if pauses:
             patience.until = failure.at + min(*pauses, _MAX_PAUSE_SECONDS) + self.busy_timeout
         pauses += [pause for pause in self._pauses_after(failure.errors) if failure.at + pause < patience.until]
         if not pauses:
             return None
-        self._report(failure.errors)
+        self.report(failure.errors)
         retry_at = failure.at + max(POLL_SECONDS, min(*pauses, _MAX_PAUSE_SECONDS))
         if not any(map(_is_over_quota, failure.errors)):
             patience.failing_since = min(patience.failing_since, failure.at)
@@ -185,10 +173,8 @@ class Failover:
         except asyncio.CancelledError:
             # Otherwise, calls with short deadlines would all go to a frozen node.
             if time.monotonic() - started > request.hold_seconds + POLL_SECONDS:
-                self._demote(node)
+                self.demote(node)
             raise
-        # Reading the height for its first write does not make a client of one unknown node wait for that node.
-        is_probe = is_alone and self.genesis_hash is None and request.path == 'status' and request.is_urgent
         genesis_hash = response.headers.get('diseq-genesis-hash')
         self.genesis_hash = self.genesis_hash or genesis_hash
         if genesis_hash not in (None, self.genesis_hash):
@@ -196,11 +182,8 @@ class Failover:
             error = VerificationError(f'{node.url} {why}', code='other-chain', node=node.url)
             error._is_permanent = True
             raise error
-        if response.status < 300 and not is_probe:
+        if response.status < 300:
             self._answered.add(node.url)
-        if request.path == 'status':
-            with suppress(Error):
-                self._announce(node.body_of(request, response))
         return response
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
@@ -261,21 +244,12 @@ class Failover:
             return _Health.SILENT if error.code == 'unreachable' else if_refused
         if response.headers.get('diseq-genesis-hash') not in (None, self.genesis_hash) and self.genesis_hash:
             return _Health.SILENT
-        self._announce(status)
         return _Health.NOT_READY if status.get('isReady') is False else _Health.READY
 
-    def _demote(self, node: Node) -> None:
-        node.failures += 1
+    def demote(self, node: Node) -> None:
         self.nodes = sorted(self.nodes, key=lambda each: each is node)
 
-    def report_abandoned(self, node: Node, ids: Sequence[str], why: str) -> None:
-        _warn_of_ids(f'acknowledged messages were not resent to {node.url} ({why})', ids)
-
-    def report_unordered(self, node: Node, ids: Sequence[str]) -> None:
-        cause = f"{node.url} does not know acknowledged messages from before the client's last 32 MiB"
-        _warn_of_ids(f'{cause}, so later ones may overtake these and their predecessors', ids)
-
-    def _report(self, errors: Sequence[Error]) -> None:
+    def report(self, errors: Sequence[Error]) -> None:
         """Warns once of each error that cannot heal, and that the call does not raise."""
         for error in errors:
             if error._is_lasting and (error.node, error.code) not in self._reported:
@@ -295,18 +269,29 @@ class Failover:
         may_restart = known and all(error.status != 404 or error.code == 'bad-reply' for error in errors)
         for error in errors:
             if isinstance(error, BusyError) and error.code != 'no-validator':
-                yield error.retry_after
+                yield _pause_left(error)
             elif error._is_recovering or (may_restart and _is_down(error)):
                 yield POLL_SECONDS
 
 
-def _warn_of_ids(sentence: str, ids: Sequence[str]) -> None:
+def retry_time_of(error: Error, pause: float) -> float:
+    """When a node may be asked again: as it has said if it is busy, and otherwise `pause` seconds after the error."""
+    if isinstance(error, BusyError):
+        pause = max(POLL_SECONDS, min(error.retry_after, _MAX_PAUSE_SECONDS))
+    return error._at + pause
+
+
+def _pause_left(error: BusyError) -> float:
+    return max(0, error._at + error.retry_after - time.monotonic())
+
+
+def warn_of_ids(sentence: str, ids: Sequence[str]) -> None:
     for at in range(0, len(ids), _IDS_PER_WARNING):
         listed = ' '.join(ids[at : at + _IDS_PER_WARNING])
         log(logging.WARNING, f'{sentence}: {listed}')
 
 
-def _is_invalid(error: Error) -> bool:
+def is_invalid(error: Error) -> bool:
     """Whether every node would refuse the request. A proxy's refusal has no code, and holds only for its address."""
     is_of_node = isinstance(error, RefusedError) and error.code != ''
     return is_of_node and not isinstance(error, DeniedError) and error.status not in (404, 410)
@@ -323,7 +308,7 @@ def _is_over_quota(error: Error) -> TypeGuard[BusyError]:
 def _is_short_pause(error: Error, deadline: float) -> bool:
     if not isinstance(error, BusyError) or error.code in ('no-validator', 'not-ready'):
         return False
-    return error.retry_after <= _SHORT_PAUSE_SECONDS and time.monotonic() + error.retry_after + POLL_SECONDS < deadline
+    return error.retry_after <= SHORT_PAUSE_SECONDS and time.monotonic() + error.retry_after + POLL_SECONDS < deadline
 
 
 def _rank(error: Error) -> tuple[bool, bool, bool]:

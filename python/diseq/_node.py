@@ -53,6 +53,8 @@ class Request:
     """Applies if it is shorter than the client's."""
     is_urgent: bool = False
     """It does not queue for a connection. Only for requests of which few are open at a time."""
+    statuses: list[int] | None = None
+    """Collects the HTTP status of each attempt, or 0 if it got none."""
 
     @property
     def hold_seconds(self) -> float:
@@ -65,11 +67,13 @@ class Node(VerifierNode):
 
     def __init__(self, url: str, token: str, *, timeout: float, tls: Callable[[], ssl.SSLContext]) -> None:
         super().__init__(url, token)  # type: ignore[no-untyped-call]
-        self.failures = 0
-        """A node that has failed may have lost its messages."""
         address = urlsplit(self.url)
         self.connections = Connections(tls() if address.scheme == 'https' else None)
         self._timeout, self._origin, self._path = timeout, URL(f'{address.scheme}://{address.netloc}'), address.path
+
+    def may_be_balanced(self) -> bool:
+        """Also true while one node has responded too rarely to rule out a load balancer."""
+        return self.is_balanced() or (self.id is not None and self.streak < 4)
 
     async def exchange(self, path: str, query: dict[str, Any], attempt: Any) -> Response:
         """Called by the verifier's consumer."""
@@ -108,7 +112,13 @@ class Node(VerifierNode):
         with suppress(ValueError, RecursionError):
             body = json.loads(response.body)
         if not 200 <= response.status < 300:
-            raise self._error_of(request, response, body if isinstance(body, dict) else {})
+            problem = body if isinstance(body, dict) else {}
+            error = self._error_of(request, response, problem)
+            # A proxy may have repeated a write, so only the named node's own refusal shows that it has stored nothing.
+            is_declined = error.code == 'no-validator' and problem.get('reasonCode') != 'disk-stalled'
+            is_refusal = response.status < 500 or is_declined or problem.get('nothingStored') is True
+            error._is_undelivered = is_refusal and 'type' in problem and identity_of(response) == request.node_id
+            raise error
         if not isinstance(body, dict):
             raise self.bad_reply()
         return body
@@ -136,6 +146,8 @@ class Node(VerifierNode):
         silence = min(request.timeout, self._timeout, 1e6)
         read = silence + request.hold_seconds + len(body or b'') / _UPLOAD_BYTES_PER_SECOND
         total = silence + read if body else None
+        statuses = [] if request.statuses is None else request.statuses
+        statuses.append(0)
         try:
             async with (
                 self.connections.session(None if request.is_urgent else silence) as session,
@@ -148,6 +160,7 @@ class Node(VerifierNode):
                     allow_redirects=False,
                 ) as reply,
             ):
+                statuses[-1] = reply.status
                 return await _read(reply, attempt)
         except AsyncTimeoutError as error:
             raise Refused('unreachable', 'timed out') from error
@@ -178,7 +191,6 @@ class Node(VerifierNode):
         error._index_in_request = problem['index'] if isinstance(problem.get('index'), int) else None
         if request.body is not None and code == 'no-validator':
             error._not_ready = problem.get('reasonCode')
-            error._is_undelivered = error._not_ready != 'disk-stalled'
             error._is_recovering = error._not_ready in ('catching-up', 'disk-stalled')
         if isinstance(error, BusyError):
             error.retry_after = _seconds_of(response.headers.get('retry-after', ''))
@@ -186,13 +198,9 @@ class Node(VerifierNode):
 
 
 def identity_of(response: Response) -> str | None:
-    """PEER_ID/INSTANCE, which changes with each start of a node; only PEER_ID up to release 0.7.0.
-
-    It is empty for a node that is too old to say, and None if only a proxy may have responded.
-    """
-    if peer_id := response.headers.get('diseq-node'):
-        return '/'.join(filter(None, [peer_id, response.headers.get('diseq-instance')]))
-    return '' if response.status < 300 else None
+    """PEER_ID/INSTANCE, which changes with each start of a node; None if a proxy has responded."""
+    peer_id = response.headers.get('diseq-node')
+    return peer_id and f'{peer_id}/{response.headers.get("diseq-instance")}'
 
 
 async def _read(reply: aiohttp.ClientResponse, attempt: Any) -> Response:

@@ -36,21 +36,20 @@ class Proofs:
 
     async def of_message(self, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
         """The proof, and the position that it proves."""
+        return await self._until_caught_up(lambda node: self.at_node(node, message_id, position))
+
+    async def at_node(self, node: Node, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
         query: dict[str, object] = {'sets': 'true'}
         expected: dict[str, object] = {'id': message_id}
         if position:
             query['height'] = position.height
             expected.update(height=position.height, index=position.index)
-
-        async def ask(node: Node) -> tuple[dict[str, Any], Position]:
-            proof = await self._failover.call(node, Request(f'messages/{message_id}/proof', query))
-            proven = await self._verified(node, proof, 'finality-proof')
-            if any(proven[name] != value for name, value in expected.items()):
-                why = f'proves message {proven["id"]} at {proven["height"]}/{proven["index"]} instead'
-                raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
-            return proof, Position(proven['height'], proven['index'], message_id)
-
-        return await self._until_caught_up(ask)
+        proof = await self._failover.call(node, Request(f'messages/{message_id}/proof', query))
+        proven = await self._verified(node, proof, 'finality-proof')
+        if any(proven[name] != value for name, value in expected.items()):
+            why = f'proves message {proven["id"]} at {proven["height"]}/{proven["index"]} instead'
+            raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
+        return proof, Position(proven['height'], proven['index'], message_id)
 
     async def _until_caught_up(self, ask: Callable[[Node], Awaitable[T]]) -> T:
         """A 404 does not count while no node is ready and one has said in this call that it is behind (CL7)."""

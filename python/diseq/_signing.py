@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from ._messages import ENVELOPE_BYTES, ENVELOPE_TAG, Message, require_message
+from ._mistakes import mark_intact, statement_of
 from ._verify import Trust
 
 _SEALED_TAG = b'\x0ediseq/1/sealed'
@@ -43,15 +44,21 @@ class Sender:
         return self._public.hex()
 
     def sign(self, message: Message, trust: Trust) -> Message:
-        """Signs offline, for one network. The message needs an `expires_at`; `Client.sign` chooses one."""
+        """Signs offline, for one network. The message needs an `expires_at` and a `timestamp` of its own;
+        `Client.sign` chooses both."""
         if not require_message(message).expires_at:
             raise ValueError('expires_at: a signed message needs a height, such as that of Client.expiry()')
         # A sealed message names its sender, or that it has none, so that nobody can sign a copy of a bid as their own.
         if message.data.startswith(_SEALED_TAG, ENVELOPE_BYTES if message.data.startswith(ENVELOPE_TAG) else 0):
             raise ValueError('the message is sealed already, and readers would reject it if it were signed now')
-        statement = bytes.fromhex(trust.genesis_hash) + self._public + bytes.fromhex(message.id)
-        signature = self._key.sign(b'diseq/1/message\0' + statement)
-        return replace(message, data=ENVELOPE_TAG + self._public + signature + message.data)
+        if message.data.startswith(ENVELOPE_TAG):
+            raise ValueError('the message is signed already; to retry it, send it as it is')
+        if not message.timestamp:
+            advice = 'give each its own, other than 0, or let Client.sign choose expires_at'
+            raise ValueError(f'timestamp: without one, equal messages with the same expires_at count once; {advice}')
+        signature = self._key.sign(statement_of(message, self._public, trust.genesis_hash))
+        signed = replace(message, data=ENVELOPE_TAG + self._public + signature + message.data)
+        return mark_intact(signed, trust.genesis_hash)
 
 
 def _plain_text(data: bytes) -> bytes:

@@ -21,7 +21,7 @@ def require_timeout(timeout: float) -> float:
 
 
 class Calls:
-    """The running calls of one event loop, except submissions, which the outbox has."""
+    """The running calls of one event loop, except submissions, which the queue has."""
 
     def __init__(self, url_awaited_by: Callable[[asyncio.Task[Any]], str]) -> None:
         self._url_awaited_by = url_awaited_by

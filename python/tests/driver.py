@@ -7,6 +7,7 @@ import logging
 import math
 import sys
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -17,11 +18,14 @@ Call = dict[str, Any]
 OUTCOMES = {
     KeyboardInterrupt: 'aborted',
     asyncio.CancelledError: 'aborted',
+    diseq.DuplicateError: 'duplicate',
+    diseq.NotSequencedError: 'not-sequenced',
     diseq.WaitTimeoutError: 'timeout',
     diseq.BusyError: 'busy',
     diseq.UnavailableError: 'unavailable',
     diseq.DeniedError: 'denied',
     diseq.RefusedError: 'refused',
+    diseq.VerificationError: 'unavailable',
     ValueError: 'invalid',
 }
 output = threading.Lock()
@@ -56,11 +60,16 @@ class Read:
 
 
 def begin(client: Any, call: Call) -> Any:
-    messages = [diseq.Message(each['text'], expires_at=each.get('expiresAt')) for each in call.get('messages', [])]
+    messages = [
+        diseq.Message(each['text'], each.get('namespace'), each.get('timestamp', 0), each.get('expiresAt'))
+        for each in call.get('messages', [])
+    ]
     timeout = call.get('timeoutMs', math.inf) / 1_000
     options = {{'from': 'first', 'to': 'last'}.get(name, name): each for name, each in call.get('options', {}).items()}
     return {
         'send': lambda: client.send(messages[0], timeout=timeout),
+        'sendAndWait': lambda: client.send(messages[0], timeout=timeout),
+        'close': client.close,
         'sendMany': lambda: client.send_many(messages, quota_timeout=0, timeout=timeout),
         'sendGroup': lambda: client.send_group(messages, timeout=timeout),
         'wait': lambda: client.wait(call['name'], timeout=timeout),
@@ -73,13 +82,17 @@ def finish(call: Call, result: object) -> None:
     if isinstance(result, BaseException):
         outcome = next((name for kind, name in OUTCOMES.items() if isinstance(result, kind)), None)
         details = {'error': repr(result), 'mayBecomeFinal': getattr(result, 'may_become_final', None)}
-        write({'id': call['id'], 'outcome': outcome or getattr(result, 'code', 'crash'), **details})
+        lists = {name: list(getattr(result, name, [])) for name in ('duplicates', 'stored', 'ids')}
+        outcome = 'other-chain' if getattr(result, 'code', None) == 'other-chain' else outcome or 'crash'
+        write({'id': call['id'], 'outcome': outcome, **details, **lists})
+    elif isinstance(result, diseq.Position):
+        write({'id': call['id'], 'outcome': 'ok', 'position': {'height': result.height, 'index': result.index}})
     elif isinstance(result, Read):
         write({'id': call['id'], 'outcome': 'ok', **result.fields})
     else:
         all_sent = result if isinstance(result, list) else [result]
         is_duplicate = any(isinstance(each, diseq.Sent) and each.is_duplicate for each in all_sent)
-        write({'id': call['id'], 'outcome': 'duplicate' if is_duplicate else 'ok'})
+        write({'id': call['id'], 'outcome': 'marked' if is_duplicate else 'ok'})
 
 
 def in_thread(client: diseq.Client, call: Call) -> Callable[[], object]:
@@ -89,6 +102,8 @@ def in_thread(client: diseq.Client, call: Call) -> Callable[[], object]:
     def run() -> None:
         try:
             result = begin(client, call)
+            if call['method'] == 'sendAndWait':
+                result = begin(client, {**call, 'method': 'wait'})
             if call['method'] in ('consume', 'read'):
                 items, result = result, Read(call)
                 any(map(result.add, items))
@@ -114,6 +129,8 @@ def in_task(client: diseq.AsyncClient, call: Call) -> Callable[[], object]:
                         break
             else:
                 result = await started
+            if call['method'] == 'sendAndWait':
+                result = await begin(client, {**call, 'method': 'wait'})
         except BaseException as error:
             result = error
         finish(call, result)
@@ -121,13 +138,35 @@ def in_task(client: diseq.AsyncClient, call: Call) -> Callable[[], object]:
     return asyncio.create_task(run()).cancel
 
 
+async def end(client: diseq.Client | diseq.AsyncClient) -> None:
+    """After an interruption, a client closes without waiting for its messages."""
+    if isinstance(client, diseq.Client):
+        threading.Thread(target=client.__exit__, args=[None, KeyboardInterrupt(), None], daemon=True).start()
+    else:
+        await client.__aexit__(None, KeyboardInterrupt(), None)
+
+
+def emit_warnings() -> None:
+    """A blocking client logs only during a call, whichever client's that is."""
+    client = diseq.Client('http://127.0.0.1')
+    while True:
+        client.send_many([])
+        time.sleep(0.1)
+
+
 async def main(kind: type) -> None:
     logging.getLogger('diseq').addHandler(Warnings())
     clients, cancels = {}, {}
+    if kind is diseq.Client:
+        threading.Thread(target=emit_warnings, daemon=True).start()
     while line := await asyncio.to_thread(sys.stdin.readline):
         call = json.loads(line)
         if 'cancel' in call:
             cancels.pop(call['cancel'])()
+            continue
+        if 'end' in call:
+            if client := clients.pop(call['end'], None):
+                cancels['end', call['end']] = asyncio.create_task(end(client))
             continue
         if call['client'] not in clients:
             settings = call['settings']
@@ -136,6 +175,7 @@ async def main(kind: type) -> None:
                 trust=diseq.Trust(settings['genesis']) if 'genesis' in settings else None,
                 timeout=settings['silenceMs'] / 1_000,
                 busy_timeout=settings['busyTimeoutMs'] / 1_000,
+                repeats_are_retries=settings['repeatsAreRetries'],
             )
         cancels[call['id']] = (in_thread if kind is diseq.Client else in_task)(clients[call['client']], call)
 

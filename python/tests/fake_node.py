@@ -1,4 +1,4 @@
-"""A node that acknowledges messages, reports them as final, and has no block for a consumer."""
+"""A node that acknowledges messages, reports them as final, and proves nothing."""
 
 import base64
 import json
@@ -33,6 +33,8 @@ class FakeNode(ThreadingHTTPServer):
         self.lookups: list[tuple[list[str], int]] = []
         """The ids and `waitMs` of each."""
         self.final: set[str] = set()
+        self.pending: set[str] = set()
+        """These never become final."""
         self.positions: dict[str, dict[str, int]] = {}
         """Of the messages that are not the first of block 1."""
         self.held_count = self.connection_count = 0
@@ -68,7 +70,8 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         if self.path == '/v1/status':
-            return self.respond(200, {'finalHeight': 0})
+            heights = [self.server.positions.get(each, {}).get('height', 1) for each in set(self.server.final)]
+            return self.respond(200, {'finalHeight': max(heights, default=0)})
         if self.path == '/v1/slow':
             self.hold(self.server.is_open)
             return self.respond(200, {})
@@ -78,12 +81,15 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         node, body = self.server, json.loads(self.rfile.read(int(self.headers['content-length'])))
+        if 'proofs' in self.path:
+            return self.respond(404, {'type': 'urn:diseq:problem:not-found', 'reasonCode': 'no-such-route'})
         if 'states' in self.path:
             wait_ms = int(self.path.partition('waitMs=')[2])
             node.lookups.append((body['ids'], wait_ms))
-            if not node.final.issuperset(body['ids']):
+            if wait_ms and not node.final.issuperset(body['ids']):
                 self.hold(node.has_stopped, wait_ms / 1_000)
             states = [{'id': each, 'state': 'final' if each in node.final else 'unknown'} for each in body['ids']]
+            states = [{**each, 'state': 'pending'} if each['id'] in node.pending else each for each in states]
             placed = [{**each, 'height': 1, 'index': 0, **node.positions.get(each['id'], {})} for each in states]
             return self.respond(200, {'messages': placed})
         write = [base64.b64decode(each['data']) for each in body]
@@ -91,11 +97,14 @@ class _Handler(BaseHTTPRequestHandler):
             node.refused_count += 1
             return self.respond(429, {'type': 'urn:diseq:problem:over-quota'})
         node.writes.append(write)
-        ids = [Message(data, each.get('namespace')).id for data, each in zip(write, body, strict=True)]
+        fields = [(each.get('namespace'), each.get('timestamp', 0), each.get('expiresAt')) for each in body]
+        ids = [Message(data, *rest).id for data, rest in zip(write, fields, strict=True)]
+        firsts = {each: at for at, each in reversed(list(enumerate(ids)))}
+        duplicates = [at for at, each in enumerate(ids) if each in node.final or firsts[each] < at]
         if not node.is_open.is_set():
             self.hold(node.is_open)
-        node.final.update(ids)
-        return self.respond(202, {'ids': ids})
+        node.final.update(set(ids) - node.pending)
+        return self.respond(202, {'ids': ids, 'duplicates': duplicates})
 
     def hold(self, until: threading.Event, seconds: float | None = None) -> None:
         self.server.held_count += 1

@@ -32,11 +32,15 @@ async def stalling() -> AsyncIterator[Message]:
 class Async(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
         self.node = FakeNode(self)
-        self.client = AsyncClient(self.node.url, trust=Trust(VECTORS['genesis']))
+        self.client, self.reader = (
+            AsyncClient(self.node.url),
+            AsyncClient(self.node.url, trust=Trust(VECTORS['genesis'])),
+        )
         self.tasks_before = len(asyncio.all_tasks())
 
     async def asyncTearDown(self) -> None:
         await self.client.close()
+        await self.reader.close()
         await until(lambda loop=asyncio.get_running_loop(): len(asyncio.all_tasks(loop)) == self.tasks_before)  # noqa: B008
 
     async def test_tasks_share_requests_and_keep_their_order(self) -> None:
@@ -46,21 +50,23 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([each.id for each in [first, *sent, last]], [each.id for each in [A, *MANY, B]])
 
     async def test_a_request_that_is_too_old_to_repeat_fails_no_other_call(self) -> None:
-        def fail_much_later(handler: Any) -> None:
+        def prune_meanwhile(handler: Any) -> None:
+            if handler.path != '/v1/messages?since=1':
+                return post(handler)
             handler.rfile.read(int(handler.headers['content-length']))
+            if self.node.held_count:
+                return handler.respond(410, {'type': 'urn:diseq:problem:pruned', 'minSince': 80_000})
             handler.hold(self.node.is_open)
-            failing.stop()
-            handler.respond(502, {})
+            status['finalHeight'] = 90_000
+            return handler.respond(502, {})
 
-        status = {'finalHeight': 90_000, 'firstHeight': 80_000, 'eraBlocks': 8_192}
-        failing = mock.patch('fake_node._Handler.do_POST', fail_much_later)
-        failing.start()
-        self.addCleanup(failing.stop)
+        status, post = {'finalHeight': 0}, self.node.RequestHandlerClass.do_POST
         self.node.is_open.clear()
         with (
-            mock.patch('diseq._destination._RECENT_SECONDS', 0),
+            mock.patch('fake_node._Handler.do_POST', prune_meanwhile),
             mock.patch('fake_node._Handler.do_GET', lambda handler: handler.respond(200, status)),
         ):
+            await self.client.get('/v1/status')
             old = asyncio.create_task(self.client.send(A))
             await until(lambda: self.node.held_count)
             self.node.is_open.set()
@@ -68,7 +74,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual((error.status, error.may_become_final, self.node.stored), (410, True, [B.data]))
 
     async def test_waits_share_a_request_and_a_lost_message_delays_no_other(self) -> None:
-        await self.client.send_many(MANY)
+        self.node.final.update(each.id for each in MANY)
         lost = asyncio.create_task(self.client.wait(A))
         positions = await asyncio.gather(*(self.client.wait(each) for each in MANY))
         self.assertEqual([each.id for each in positions], [each.id for each in MANY])
@@ -108,11 +114,11 @@ class Async(unittest.IsolatedAsyncioTestCase):
 
     async def test_close_ends_every_wait_and_leaves_the_client_usable(self) -> None:
         async def read(**options: int) -> list[diseq.Item]:
-            return [each async for each in self.client.consume('log', **options)]
+            return [each async for each in self.reader.consume('log', **options)]
 
-        client = self.client
+        client = self.reader
         self.node.is_open.clear()
-        first = asyncio.create_task(client.send(A))
+        first = asyncio.create_task(client.send(MANY[0]))
         await until(lambda: self.node.held_count)
         calls = first, client.send_many(stalling()), client.wait(B), read(last=9), read()
         results = asyncio.gather(*calls, return_exceptions=True)
@@ -123,21 +129,21 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([each.may_become_final for each in errors], [True, False, True, False])
         self.assertEqual((errors[1].unsent, [each.lag for each in items]), ([A], [0]))
         self.node.is_open.set()
-        await client.send(B)
+        await client.get('/v1/status')
 
     async def test_a_failed_import_releases_its_source_and_leaves_it_open_for_the_caller(self) -> None:
         closed: list[str] = []
 
         def source() -> Iterator[Message]:
             try:
-                yield from itertools.repeat(Message(bytes(300_000)))
+                yield from (Message(bytes(300_000), timestamp=each) for each in itertools.count())
             finally:
                 closed.append('sync')
 
         async def async_source() -> AsyncIterator[Message]:
             try:
-                while True:
-                    yield Message(bytes(300_000))
+                for each in itertools.count():
+                    yield Message(bytes(300_000), timestamp=each)
             finally:
                 closed.append('async')
 
@@ -197,8 +203,10 @@ class Async(unittest.IsolatedAsyncioTestCase):
                 super().__init__(f'cannot read {table}')
                 self.table = table
 
+        messages = iter(MANY)
+
         def generate(count: int, error: Exception) -> Iterator[Message]:
-            yield from MANY[:count]
+            yield from itertools.islice(messages, count)
             raise error
 
         for shared in OSError(2, 'gone', 'rows.csv'), SourceError(table='rows'):
@@ -209,16 +217,16 @@ class Async(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(vars(errors[0]).keys(), vars(errors[1]).keys())
 
     async def test_calls_that_fail_with_one_unexpected_error_each_report_their_own_messages(self) -> None:
-        with mock.patch('diseq._order.Order.post', side_effect=MemoryError()):
+        with mock.patch('diseq._writer.Writer._write', side_effect=MemoryError()):
             errors: Any = await asyncio.gather(self.client.send(A), self.client.send(B), return_exceptions=True)
         self.assertEqual([(type(each), each.unsent) for each in errors], [(MemoryError, [A]), (MemoryError, [B])])
 
     async def test_an_import_succeeds_only_if_every_message_is_acknowledged_whatever_has_ended_it(self) -> None:
         def source() -> Iterator[Message]:
             yield A
-            outbox.end(*outbox._running)
+            queue.end(*queue.calls)
 
-        outbox = self.client._session().outbox
+        queue = self.client._session().queue
         with self.assertRaises(diseq.AbortedError) as caught:
             await self.client.send_many(source())
         self.assertEqual((caught.exception.unsent, caught.exception.may_become_final), ([A], False))
@@ -241,17 +249,17 @@ class Async(unittest.IsolatedAsyncioTestCase):
     async def test_a_consumer_keeps_the_cursor_that_it_was_given(self) -> None:
         cursor = {'height': 'the first'}
         with mock.patch('diseq._reading.Consumer', side_effect=LookupError) as consumer:
-            items = self.client.consume('log', cursor=cursor)
+            items = self.reader.consume('log', cursor=cursor)
             cursor['height'] = 'another'
             with self.assertRaises(LookupError):
                 await anext(items)
         self.assertIn({'height': 'the first'}, consumer.call_args.args)
 
     async def test_a_consumer_that_starts_after_close_reads(self) -> None:
-        items = self.client.consume('log')
-        await self.client.close()
+        items = self.reader.consume('log')
+        await self.reader.close()
         self.assertEqual((await anext(items)).lag, 0)
-        await self.client.close()
+        await self.reader.close()
         self.assertEqual([each async for each in items], [])
 
     async def test_calls_queue_for_connections_and_a_send_passes_them(self) -> None:

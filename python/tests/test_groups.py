@@ -13,7 +13,7 @@ A, B, C, D = (Message(each) for each in (b'a', b'b', b'c', b'd'))
 class Groups(unittest.TestCase):
     def setUp(self) -> None:
         self.node = FakeNode(self)
-        self.client = Client(self.node.url)
+        self.client = Client(self.node.url, repeats_are_retries=True)
         self.addCleanup(self.client.close)
 
     def test_a_wait_for_whole_groups_succeeds_in_any_order(self) -> None:

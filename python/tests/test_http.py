@@ -88,8 +88,8 @@ class Http(unittest.TestCase):
     def test_a_response_that_is_not_from_a_node_is_named(self) -> None:
         cases: dict[str, Response] = {
             'does not respond like a DISEQ node': (200, {}, b'<html>'),
-            'acknowledged other messages': (200, {}, {'ids': ['0' * 64]}),
-            'has no route /v1/messages': (404, {}, b'<html>'),
+            'acknowledged other messages': (200, {}, {'finalHeight': 0, 'ids': ['0' * 64]}),
+            'has no route /v1/status': (404, {}, b'<html>'),
             'redirects to https://node.example.org: use': (301, {'location': 'https://node.example.org'}, b''),
             'responded: HTTP 502': (502, {}, b'<html>'),
         }
@@ -130,7 +130,7 @@ class Http(unittest.TestCase):
         self.assertIn(denying, logs.output[0])
 
     def test_a_refusal_is_read_although_the_upload_was_cut_off(self) -> None:
-        url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {}))
+        url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {'finalHeight': 0}))
         with self.assertRaisesRegex(diseq.RefusedError, 'HTTP 413'):
             Client(url, busy_timeout=0).send(Message(bytes(20_000_000)))
 
@@ -225,25 +225,25 @@ class Http(unittest.TestCase):
         names = enum.Enum('names', {'ORDERS': 'orders', 'STOCK': 'stock/*'}, type=str)
         self.assertEqual([str(each) for each in diseq_verify.selection_of(list(names))], ['orders', 'stock/*'])
 
-    def test_calls_find_their_chain_behind_a_balancer(self) -> None:
+    def test_reads_find_their_chain_behind_a_balancer(self) -> None:
         trust = Trust(VECTORS['genesis'])
         own = {'diseq-node': 'a', 'diseq-genesis-hash': trust.genesis_hash}
         turns = itertools.cycle([{'diseq-node': 'b', 'diseq-genesis-hash': '00'}] * 2 + [own])
-        state = {'id': MESSAGE.id, 'state': 'final', 'height': 1, 'index': 0}
-        found = {'finalHeight': 0, 'ids': [MESSAGE.id], 'messages': [state]}
+        found = {'finalHeight': 0}
         absent = {'type': 'urn:diseq:problem:not-found'}
         url = self.serve(
             lambda each: (404, next(turns), absent) if 'proofs' in each.path else (200, next(turns), found)
         )
         client = Client(url, trust=trust)
-        self.assertEqual((client.wait(client.send(MESSAGE)).height, client.expiry()), (1, 4_096))
+        self.assertEqual(client.expiry(), 4_096)
         self.assertEqual([each.lag for each in client.consume('log', first='latest', last='latest')], [0])
         self.assertEqual([each['lag'] for each in itertools.islice(follow(url, math.inf), 1)], [0])
 
     def test_only_an_import_outlasts_a_quota_beyond_the_busy_timeout(self) -> None:
         over_quota = 429, {'retry-after': '1'}, {'type': 'urn:diseq:problem:over-quota'}
         writes = iter([over_quota, over_quota, *[over_quota, (202, {}, {'ids': [MESSAGE.id]})] * 2])
-        url = self.serve(lambda request: next(writes) if request.command == 'POST' else (200, {}, {}))
+        status = {'finalHeight': 1, 'messages': [{'id': MESSAGE.id, 'state': 'final', 'height': 1, 'index': 0}]}
+        url = self.serve(lambda request: next(writes) if '?since' in request.path else (200, {}, status))
         client = Client(url, busy_timeout=0)
         with self.assertRaises(diseq.BusyError) as caught:
             client.send(MESSAGE)

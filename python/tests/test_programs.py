@@ -17,7 +17,7 @@ import diseq
 from diseq import Message
 warnings.filterwarnings('ignore', '.*multi-threaded')
 signal.signal(signal.SIGINT, signal.default_int_handler)
-client = diseq.Client(sys.argv[1], trust=diseq.Trust(sys.argv[2]))
+client, reader = diseq.Client(sys.argv[1]), diseq.Client(sys.argv[1], trust=diseq.Trust(sys.argv[2]))
 def send(text):
     client.send(Message(text.encode()))
 """
@@ -77,8 +77,8 @@ class Programs(unittest.TestCase):
 
     def test_close_in_a_signal_handler_ends_a_consumer(self) -> None:
         self.start("""
-            signal.signal(signal.SIGTERM, lambda *_: client.close())
-            print([each.lag for each in client.consume('log')])
+            signal.signal(signal.SIGTERM, lambda *_: reader.close())
+            print([each.lag for each in reader.consume('log')])
         """)
         wait_for(lambda: self.node.held_count)
         self.program.terminate()
@@ -86,15 +86,15 @@ class Programs(unittest.TestCase):
 
     def test_a_consumer_outlives_the_with_block_of_its_own_thread(self) -> None:
         self.start("""
-            with client:
-                started, other, new = (client.consume('log') for _ in range(3))
+            with reader:
+                started, other, new = (reader.consume('log') for _ in range(3))
                 next(started)
                 thread = threading.Thread(target=lambda: print([each.lag for each in other]))
                 thread.start()
                 input()
             thread.join()
             print(next(new).lag)
-            signal.signal(signal.SIGTERM, lambda *_: (print('closing'), client.close()))
+            signal.signal(signal.SIGTERM, lambda *_: (print('closing'), reader.close()))
             print(list(started))
         """)
         wait_for(lambda: self.node.held_count == 1)
@@ -126,8 +126,8 @@ class Programs(unittest.TestCase):
                 # A handler can run at the start of a function, and after a call.
                 if event != 'c_call' and operator.length_hint(source) == 1 and next(steps) == step:
                     raise KeyboardInterrupt
-            messages = [Message(text) for text in 'abc']
             for step in itertools.count():
+                messages = [Message(f'{text}{step}') for text in 'abc']
                 source, steps = iter(messages), itertools.count()
                 sys.setprofile(interrupt)
                 try:
@@ -184,7 +184,7 @@ class Programs(unittest.TestCase):
         self.start("""
             class Shipper(logging.Handler):
                 def emit(self, record):
-                    send('log')
+                    client.send(Message('log', timestamp=1))
             logging.getLogger('diseq').addHandler(Shipper())
             logging.getLogger('diseq').setLevel(logging.INFO)
             client = diseq.Client([sys.argv[1].replace('http', 'https'), sys.argv[1]])
@@ -214,7 +214,7 @@ class Programs(unittest.TestCase):
             f"{refusing}; atexit.register(send, 'late')",
         ]:
             with self.subTest(code):
-                self.node.writes.clear()
+                self.node = FakeNode(self)
                 self.start(code)
                 self.finish()
                 self.assertEqual(self.node.stored, [b'late'])

@@ -1,34 +1,47 @@
 // Mutants of the Python client, and of the description from which other languages generate theirs.
 import type { Mutant } from '../index.ts'
 
-const order = '../python/diseq/_order.py'
-const destination = '../python/diseq/_destination.py'
+const queue = '../python/diseq/_queue.py'
+const writer = '../python/diseq/_writer.py'
+const link = '../python/diseq/_link.py'
+const duplicates = '../python/diseq/_duplicates.py'
+const positions = '../python/diseq/_positions.py'
 const consumer = '../python/diseq/_verifier/consumer.py'
 
 export default [
   {
     name: 'python-failover-resends-nothing',
     patch: {
-      file: order,
-      from: 'if self._holder is None or (self._holder.node, self._holder.failures) != (node, node.failures):',
-      to: 'if self._holder is None:',
+      file: queue,
+      from: 'link, self.entries.copy()',
+      to: 'link, OrderedDict.fromkeys(each for each in self.entries if each.call)',
     },
     killedBy: 'a node that failed gets everything again when the client returns to it',
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: destination, from: 'messages)), self.identity,', to: 'messages)), None,' },
+    patch: { file: writer, from: 'messages)), link.identity,', to: 'messages)), None,' },
     killedBy: 'a node that replaces another behind a load balancer first gets what is not final',
   },
   {
     name: 'python-resend-hides-its-age',
-    patch: { file: destination, from: "query['since'] = str(min(since, self.height))", to: 'pass' },
+    patch: { file: writer, from: 'entry.since if entry.copies else self._anchor', to: 'self._anchor' },
     killedBy: 'a request whose response was lost an era ago fails its call',
   },
   {
-    name: 'python-trusts-lagging-node',
-    patch: { file: destination, from: 'self._require_current(status)', to: 'pass' },
-    killedBy: 'a failover skips an earlier node that',
+    name: 'python-writes-through-rollback',
+    patch: { file: link, from: 'if is_other:', to: 'if False:' },
+    killedBy: 'a client stops writing after a rollback of a block that it has seen',
+  },
+  {
+    name: 'python-resend-is-a-duplicate',
+    patch: { file: duplicates, from: 'is_listed and entry.copies == 1', to: 'is_listed' },
+    killedBy: "the client's own resend is no duplicate if",
+  },
+  {
+    name: 'python-trusts-position',
+    patch: { file: positions, from: "hashes) == header['sequenceRoot']", to: 'hashes) or True' },
+    killedBy: 'a false position satisfies neither a wait nor close',
   },
   {
     name: 'python-empty-range-gives-no-cursor',

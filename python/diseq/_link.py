@@ -1,0 +1,130 @@
+"""A link is one run of one node. The client links only to nodes that have its anchor, the latest final block that it
+has heard of, so that it notices a rollback and can say how old each message is (docs/protocol.md, CL4 and CL8)."""
+
+import hashlib
+import re
+import time
+from collections import OrderedDict
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ._errors import RefusedError, VerificationError, busy, checking
+from ._failover import Failover
+from ._messages import MAX_REQUEST_BYTES
+from ._node import Node, Request, identity_of
+from ._positions import Verifier
+from ._verifier.refusals import demand
+from ._verifier.responses import Response, is_not_there
+from ._verifier.strict_json import base64_of, list_of
+
+if TYPE_CHECKING:
+    from ._queue import QueueEntry
+
+# The client tries another node if nothing settles for this long. The time doubles with each such move.
+STALL_SECONDS, MAX_STALL_SECONDS = 5.0, 60.0
+
+
+class Watermark(NamedTuple):
+    """As of this block, the messages of all tickets above `dropped` and up to `ticket` are final."""
+
+    ticket: int
+    height: int
+    block_id: str
+    dropped: int
+
+
+class Link:
+    watermark: Watermark | None = None
+    max_bytes: float = MAX_REQUEST_BYTES
+    """Of a request. A refusal that names no message halves it."""
+    has_acknowledged = False
+    is_doubted = False
+    """The node has failed a call by its own word, so the client leaves it once it holds nothing."""
+
+    def __init__(self, node: Node, identity: str | None, tip_height: int) -> None:
+        self.node, self.identity, self.tip_height = node, identity, tip_height
+        self.due: OrderedDict[QueueEntry, None] = OrderedDict()
+        """The entries that the node has yet to acknowledge, in order."""
+        self.held: OrderedDict[QueueEntry, float] = OrderedDict()
+        """The others, with their tickets. The ticket is infinite if the node has given none."""
+        self.started_at = self.progress_at = self.checked_at = time.monotonic()
+
+
+class Anchor:
+    height = 0
+    _id: str | None = None
+
+    def __init__(self, failover: Failover, verifier: Verifier | None) -> None:
+        self._failover, self.verifier = failover, verifier
+
+    def advance(self, height: int, block_id: str | None) -> None:
+        """To a block of the current link's node. With a genesis file, it must be verified."""
+        if height > self.height or (height == self.height and self._id is None):
+            self.height, self._id = height, block_id
+
+    def note(self, link: Link, response: Response) -> None:
+        """Takes the watermark of a response of the current link's node."""
+        text = response.headers.get('diseq-settled', '')
+        if match := re.fullmatch('([0-9]{1,15})/([0-9]{1,15})/([0-9a-f]{64})/([0-9]{1,15})', text):
+            link.watermark = Watermark(int(match[1]), int(match[2]), match[3], int(match[4]))
+            if self.verifier is None:
+                self.advance(link.watermark.height, link.watermark.block_id)
+
+    async def handshake(self, node: Node) -> Link:
+        """Raises Error unless the node has the anchor. Its tip becomes the next one."""
+        request = Request('status', is_urgent=True)
+        response = await self._failover.respond(node, request)
+        height, block_id = _tip_of(node, node.body_of(request, response))
+        link = Link(node, identity_of(response), height)
+        if height >= self.height > 0 and self._id is not None and (height, block_id) != (self.height, self._id):
+            await self._require_anchor(link)
+        if self.verifier and height > self.height:
+            block_id = await self.id_at(link, height)
+        if height < self.height:
+            why = f'lacks final block {self.height}: it lags, or the chain was rolled back'
+            raise busy(node.url, why, 'behind')
+        self.advance(height, block_id)
+        return link
+
+    async def height_of(self, link: Link) -> int:
+        return _tip_of(link.node, await self._ask(link, 'status', {}))[0]
+
+    async def id_at(self, link: Link, height: int) -> str:
+        """Of the node's block. It is verified if the client has the genesis file."""
+        is_new = height > self.height
+        proof = await self._ask(link, 'headers', {'from': height, 'limit': 1})
+        with checking(link.node.url):
+            headers = list_of(proof.get('headers'), 1)
+            demand(headers, 'malformed', 'no headers')
+            if self.verifier and is_new:
+                header = await self.verifier.final_header(link.node, headers[0], proof.get('finalization'))
+                demand(header['height'] == height, 'other-height')
+            return hashlib.sha256(base64_of(headers[0])).hexdigest()
+
+    async def _require_anchor(self, link: Link) -> None:
+        height, block_id, url = self.height, self._id, link.node.url
+        try:
+            is_other = await self.id_at(link, height) != block_id
+        except RefusedError as error:
+            if error.status != 410:
+                raise
+            return
+        if is_other:
+            why = f'has another block {height} than this client has seen as final: the chain was rolled back'
+            refusal = VerificationError(f'{url} {why}', code='other-chain', node=url)
+            refusal._is_permanent = True
+            raise refusal
+
+    async def _ask(self, link: Link, path: str, query: dict[str, int]) -> dict[str, Any]:
+        request = Request(path, query, node_id=link.identity, is_urgent=True)
+        response = await self._failover.respond(link.node, request)
+        if response.status == 404 and is_not_there(response.body):
+            raise link.node.bad_reply('lacks a block that it reports as final')
+        return link.node.body_of(request, response)
+
+
+def _tip_of(node: Node, status: dict[str, Any]) -> tuple[int, str | None]:
+    """Raises Error."""
+    height, block_id = status.get('finalHeight'), status.get('finalBlockId')
+    if not (isinstance(height, int) and 0 <= height < 2**53):
+        raise node.bad_reply()
+    return height, block_id if isinstance(block_id, str) else None

@@ -1,0 +1,197 @@
+"""Waits until messages are final, by asking the nodes in turn. The writer resends what a node has lost meanwhile."""
+
+import asyncio
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from ._errors import Error, NotSequencedError, WaitTimeoutError, copy_of, duplicate, not_sequenced
+from ._failover import POLL_SECONDS, Failover
+from ._link import Anchor
+from ._lookups import OPEN_STATES, Lookups, States
+from ._messages import Position
+from ._node import Node
+from ._queue import Queue
+from ._tasks import Calls, Sharing
+
+# How long one node may hold a lookup. It may be cut off, so the next lookup goes to another.
+_HOLD_SECONDS = 2
+# While one lookup is open, the next waits this long for company.
+_GATHER_SECONDS = 0.005
+# With this many open, further lookups are held only briefly, so that waits leave connections to other calls.
+_MAX_LONG_LOOKUPS = 16
+
+
+@dataclass(eq=False)
+class _Wait:
+    pending: dict[str, str]
+    """The last state of each message that is not settled."""
+    positions: dict[str, Position] = field(default_factory=dict)
+    errors: dict[str, Error] = field(default_factory=dict)
+    asked: list[Node] = field(default_factory=list)
+
+
+@dataclass(eq=False)
+class _Lookup:
+    until: float
+    ids: dict[str, None] = field(default_factory=dict)
+    callers: int = 0
+
+
+class Waits:
+    def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
+        self._failover, self._queue, self._anchor, self._lookups = failover, queue, anchor, lookups
+        self._sharing = Sharing()
+        # The lookups that further calls can still join: by node, and by whether it is to wait.
+        self._gathering: dict[tuple[Node, bool], _Lookup] = {}
+        self._open_count = 0
+
+    async def positions_of(self, ids: list[str], timeout: float) -> list[Position]:
+        deadline = time.monotonic() + timeout
+        with self._awaiting(ids) as wait:
+            while wait.pending:
+                await self._poll(wait, min(_HOLD_SECONDS, timeout / 2), deadline)
+                if failed := next(filter(wait.errors.__contains__, ids if wait.errors else ()), None):
+                    error = copy_of(wait.errors[failed])
+                    if isinstance(error, NotSequencedError):
+                        error.args = (f'message {failed}: {error}',)
+                    error.index, error.may_become_final = ids.index(failed), len(wait.errors) < len(set(ids))
+                    raise error
+                if wait.pending and time.monotonic() >= deadline:
+                    raise self._late(wait, f'after {timeout:g} s')
+        return [wait.positions[each] for each in ids]
+
+    async def flush(self, ids: list[str], patience: float) -> None:
+        """Waits for all of the messages, until none has settled for `patience` seconds. The error has `ids`."""
+        lost, self._queue.lost = self._queue.lost, type(self._queue.lost)()
+        # Unlike the client's calls, this one is not aborted by another `close`.
+        calls, deadline = Calls(self._failover.url_awaited_by), time.monotonic() + patience
+        with self._awaiting(ids) as wait:
+            try:
+                while count := len(wait.pending):
+                    left = deadline - time.monotonic()
+                    if left <= 0:
+                        raise self._late(wait, f'after {patience:g} s without progress')
+                    await calls.run(self._poll(wait, _HOLD_SECONDS, deadline), left, grace=_HOLD_SECONDS)
+                    deadline = time.monotonic() + patience if len(wait.pending) < count else deadline
+                if cause := next(iter({**lost, **wait.errors}.values()), None):
+                    raise copy_of(cause)
+            except Error as error:
+                error.ids = [*lost, *wait.errors, *wait.pending]
+                error.may_become_final = bool(wait.pending) or not isinstance(error, NotSequencedError)
+                error.args = (f'{len(error.ids)} acknowledged messages (`ids`) are not known to be final: {error}',)
+                raise
+
+    @contextmanager
+    def _awaiting(self, ids: Iterable[str]) -> Iterator[_Wait]:
+        wait = _Wait(dict.fromkeys(ids, 'unknown'))
+        self._queue.awaited.update(wait.pending.keys())
+        try:
+            yield wait
+        finally:
+            self._release(wait.pending)
+
+    def _release(self, ids: Iterable[str]) -> None:
+        awaited = self._queue.awaited
+        for each in ids:
+            awaited[each] -= 1
+            if not awaited[each]:
+                awaited.pop(each)
+
+    async def _poll(self, wait: _Wait, hold_seconds: float, deadline: float) -> None:
+        """Asks one node, and records what is settled."""
+        ids, polled_at = list(wait.pending), time.monotonic()
+
+        async def ask(node: Node) -> States:
+            states: States = {}
+            # Behind a load balancer, the long polls may never reach the only node that knows.
+            if wait.asked and node.is_balanced():
+                states = await node.ask_until(lambda: self._states_of(node, ids), lambda found: not _open_ids(found))
+            wait.asked = [*(each for each in wait.asked if each is not node), node]
+            if unsettled := _open_ids(states) if states else ids:
+                states |= await self._states_of(node, unsettled, min(time.monotonic() + hold_seconds, deadline))
+            return states
+
+        states = await self._failover.run(ask, last=wait.asked, deadline=deadline)
+        if self._anchor.verifier:
+            states |= await self._second_opinions(states)
+        self._record(wait, states)
+        if len(wait.pending) == len(ids):
+            await asyncio.sleep(min(polled_at + POLL_SECONDS, deadline) - time.monotonic())
+
+    async def _second_opinions(self, states: States) -> States:
+        """One node's word does not end a wait. The watcher judges queued messages, whose expiries it knows."""
+        failed = [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]
+        queued = {each: {'state': 'pending'} for each in failed if each in self._queue.by_id}
+        others = await self._lookups.everywhere([each for each in failed if each not in queued])
+        return queued | {each: state for each, state in others.items() if state['state'] != 'unknown'}
+
+    def _record(self, wait: _Wait, states: States) -> None:
+        queue, url, settled = self._queue, wait.asked[-1].url, []
+        for each, state in states.items():
+            wait.pending[each], entry = state['state'], queue.by_id.get(each)
+            if state['state'] == 'final':
+                # The proof exposes a node whose acknowledgement has hidden a repeat.
+                is_checked = self._anchor.verifier and entry and entry.is_acknowledged
+                if entry and is_checked and state['height'] < queue.duplicates.bound_of(entry, entry.open[each]):
+                    wait.errors[each] = duplicate([0], [], [], url)
+                else:
+                    wait.positions[each] = Position(state['height'], state['index'], each)
+            elif state['state'] not in OPEN_STATES:
+                wait.errors[each] = not_sequenced(url, state)
+            elif state['state'] == 'unknown' and each in queue.lost:
+                wait.errors[each] = queue.lost[each]
+            else:
+                continue
+            del wait.pending[each]
+            queue.lost.pop(each, None)
+            self._release([each])
+            if entry and (state['state'] != 'final' or state['height'] <= self._anchor.height):
+                settled.append(each)
+        queue.settle(dict.fromkeys(queue.by_id[each] for each in settled), settled)
+
+    def _late(self, wait: _Wait, when: str) -> Error:
+        late, state = next(iter(wait.pending.items()))
+        url = (wait.asked or self._failover.nodes[:1])[-1].url
+        return WaitTimeoutError(f'message {late} is not final {when}: it is {state}', code='timeout', node=url)
+
+    async def _states_of(self, node: Node, ids: Sequence[str], until: float = 0) -> States:
+        """Shares a lookup with the calls that start one at about the same time."""
+        found: States = {}
+        while True:
+            asked_at = time.monotonic()
+            states, is_brief = await self._join(node, ids, until)
+            found.update((each, states[each]) for each in ids)
+            ids = _open_ids(found)
+            if not (ids and is_brief and time.monotonic() < until):
+                return found
+            await asyncio.sleep(min(asked_at + POLL_SECONDS, until) - time.monotonic())
+
+    async def _join(self, node: Node, ids: Sequence[str], until: float) -> tuple[States, bool]:
+        key = node, until > time.monotonic()
+        lookup = self._gathering.setdefault(key, _Lookup(until))
+        # A node waits for all messages of a request, so one that is stuck must not hold up other calls for long.
+        is_crowded = self._open_count >= _MAX_LONG_LOOKUPS
+        if lookup.callers or is_crowded:
+            lookup.until = min(lookup.until, until, time.monotonic() + POLL_SECONDS)
+        lookup.callers += 1
+        lookup.ids.update(dict.fromkeys(ids))
+
+        async def ask() -> States:
+            try:
+                await asyncio.sleep(_GATHER_SECONDS if self._open_count else 0)
+            finally:
+                if self._gathering.get(key) is lookup:
+                    del self._gathering[key]
+            self._open_count += 1
+            try:
+                return await self._lookups.at_node(node, list(lookup.ids), lookup.until)
+            finally:
+                self._open_count -= 1
+
+        return await self._sharing.join(lookup, ask), is_crowded or lookup.callers > 1
+
+
+def _open_ids(states: States) -> list[str]:
+    return [each for each, state in states.items() if state['state'] in OPEN_STATES]

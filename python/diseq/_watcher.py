@@ -1,0 +1,113 @@
+"""Finds out which entries of the queue are settled, and retires them. It never resends: if the node has lost a message,
+the link ends, and the next one starts at the head of the queue."""
+
+import math
+import secrets
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import accumulate, takewhile
+
+from ._errors import DeniedError, Error, busy, not_sequenced
+from ._link import Anchor, Link
+from ._lookups import OPEN_STATES, Lookups, States, unproven
+from ._messages import MAX_REQUEST_MESSAGES
+from ._queue import Queue, QueueEntry
+
+
+class Watcher:
+    """Its methods that take a link raise Error if that node fails."""
+
+    def __init__(self, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
+        self._queue, self._anchor, self._lookups = queue, anchor, lookups
+
+    async def sweep(self, link: Link) -> None:
+        """The watermark retires entries at no cost. Only if it does not cover the oldest are they looked up by id."""
+        link.checked_at, max_count = time.monotonic(), 1
+        while link is self._queue.link and (oldest := next(iter(link.held), None)):
+            if mark := link.watermark:
+                covered = [entry for entry, ticket in link.held.items() if mark.dropped < ticket <= mark.ticket]
+                await self._retire(link, covered, mark.height)
+            if oldest not in link.held:
+                return
+            counts = accumulate((len(each.open) for each in link.held), initial=0)
+            asked = zip(link.held, takewhile(max_count.__gt__, counts), strict=False)
+            await self._look_up(link, [entry for entry, _ in asked])
+            if oldest in link.held:
+                return
+            max_count = MAX_REQUEST_MESSAGES
+
+    async def drop_expired(self, link: Link, expires_at: int) -> None:
+        """The node has refused a resend with this expiry. So it also knows the fate of all later ones up to its tip."""
+        entries = [each for each in link.due if each.call is None and not each.is_group]
+        heights = range(expires_at, self._anchor.height + 1)
+        ids = [key for entry in entries for key, each in entry.open.items() if (each.expires_at or 0) in heights]
+        states = await self._lookups.at_link(link, list(dict.fromkeys(ids)))
+        self._queue.settle(entries, _ids_with(states, 'final'))
+        error = not_sequenced(link.node.url, {'state': 'expired'})
+        await self.give_up(entries, {each: error for each in ids if states[each]['state'] != 'final'})
+
+    async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
+        """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one."""
+        states, height = await self._lookups.everywhere(list(errors), self._queue.link), self._anchor.height
+        final = {each for each in _ids_with(states, 'final') if states[each]['height'] <= height}
+        if len(final) < len(_ids_with(states, 'final')):
+            # The next handshake brings the anchor up to date.
+            self._queue.link = None
+        self._queue.settle(entries, final)
+        expired = {
+            key for entry in entries for key, each in entry.open.items() if (each.expires_at or math.inf) <= height
+        }
+        kept = {*_ids_with(states, 'final', 'unproven'), *(set(_ids_with(states, 'pending')) - expired)}
+        self._queue.lose(entries, {each: error for each, error in errors.items() if each not in kept})
+
+    async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:
+        messages = {key: each for entry in entries for key, each in entry.open.items()}
+        states = await self._lookups.at_link(link, list(messages))
+        if final := _ids_with(states, 'final'):
+            await self._retire(link, entries, max(states[each]['height'] for each in final), set(final))
+        if _ids_with(states, 'unknown'):
+            raise busy(link.node.url, 'has lost messages that it had acknowledged', 'busy')
+        if failed := [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]:
+            if self._anchor.verifier:
+                # A false expiry would make a program sign the message again.
+                await self._reach(link, await self._anchor.height_of(link))
+                expiries = [messages[each].expires_at or math.inf for each in _ids_with(states, 'expired')]
+                if max(expiries, default=0) > self._anchor.height:
+                    raise link.node.bad_reply('reports a message as expired before its expiry')
+                link.is_doubted = link.is_doubted or len(expiries) < len(failed)
+            await self.give_up(entries, {each: not_sequenced(link.node.url, states[each]) for each in failed})
+
+    async def _retire(
+        self, link: Link, entries: Iterable[QueueEntry], height: int, ids: set[str] | None = None
+    ) -> None:
+        """Retires messages that the node calls final up to this height. With a genesis file, an awaited one stays until
+        its wait has a proof, and one of the others is proven at random, which exposes a node that discards them."""
+        if self._anchor.verifier:
+            entries = self._unawaited(entries)
+            if not (claimed := [each for entry in entries for each in entry.open if ids is None or each in ids]):
+                return
+            try:
+                states = await self._lookups.at_link(link, [sample := secrets.choice(claimed)], is_proven=True)
+                if states[sample]['state'] != 'final' and sample in self._queue.by_id:
+                    raise unproven(link.node)
+            except DeniedError:
+                # A node of release 0.9.0 proves nothing to an account that may not read.
+                if link.watermark:
+                    raise
+            await self._reach(link, height)
+            entries = self._unawaited(entries)
+        if link is self._queue.link:
+            self._queue.settle(entries, ids)
+
+    async def _reach(self, link: Link, height: int) -> None:
+        if height > self._anchor.height:
+            block_id = await self._anchor.id_at(link, height)
+            if link is self._queue.link:
+                self._anchor.advance(height, block_id)
+
+    def _unawaited(self, entries: Iterable[QueueEntry]) -> list[QueueEntry]:
+        return [each for each in entries if self._queue.awaited.keys().isdisjoint(each.open.keys())]
+
+
+def _ids_with(states: States, *names: str) -> list[str]:
+    return [each for each, state in states.items() if state['state'] in names]

@@ -1,0 +1,338 @@
+"""Posts the queue to one node, one request at a time. There is one recovery: whatever goes wrong ends the link, and the
+next link starts at the head of the queue. Callers only wait, so no deadline of theirs interrupts that."""
+
+import asyncio
+import logging
+import math
+import re
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from ._background import log
+from ._errors import BusyError, Error, VerificationError, aborted
+from ._failover import POLL_SECONDS, Failover, is_invalid, retry_time_of
+from ._link import MAX_STALL_SECONDS, STALL_SECONDS, Anchor, Link
+from ._lookups import Lookups
+from ._messages import MAX_REQUEST_BYTES, to_json
+from ._node import BALANCER_TRIES, Node, Request
+from ._queue import Queue, QueueEntry
+from ._refusals import Refusals
+from ._submission import Submission
+from ._tasks import Work
+from ._verifier.responses import Response
+from ._verifier.tasks import stop
+from ._watcher import Watcher
+
+# An old anchor is safe, but a pruning node may refuse a resend that names it. Every node keeps far more than this.
+_FRESH_SECONDS = 10
+# The longest pause between two sweeps, and the pause before another handshake while nobody waits.
+_BACKGROUND_SECONDS = 1
+
+
+class Writer:
+    """Its two tasks belong to one event loop, and end when the queue is empty."""
+
+    def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
+        self._failover, self._queue, self._anchor, self._lookups = failover, queue, anchor, lookups
+        self._watcher = Watcher(queue, anchor, lookups)
+        self._refusals = Refusals(failover, queue, self._watcher)
+        self._writing: asyncio.Task[None] | None = None
+        self._watching: asyncio.Task[None] | None = None
+        self._bell: asyncio.Future[None] | None = None
+        self._review_at = math.inf
+        # A handshake holds up the writes, so a frozen node is tried less often while they work.
+        self._shunned_until: dict[Node, float] = {}
+
+    def wake(self) -> None:
+        if self._writing is None and self._queue.entries:
+            self._review_at, self._writing = time.monotonic() + POLL_SECONDS, self._start(self._write_all())
+        elif self._bell and not self._bell.done():
+            self._bell.set_result(None)
+
+    def report_failures(self) -> None:
+        self._failover.report(list(self._refusals.failures.values()))
+
+    async def stop(self) -> None:
+        tasks = [each for each in (self._writing, self._watching) if each]
+        self._writing = self._watching = self._queue.link = None
+        self._refusals.failures.clear()
+        await stop(tasks)
+
+    def _start(self, work: Work[None]) -> asyncio.Task[None]:
+        # Not by the loop's factory, which may start it eagerly, before other calls of this turn can join.
+        task = asyncio.Task(work)
+        task.add_done_callback(self._on_done)
+        # A loop that is closed by hand leaves it pending. The next loop continues the queue.
+        task._log_destroy_pending = False  # type: ignore[attr-defined]
+        return task
+
+    def _on_done(self, task: asyncio.Task[None]) -> None:
+        """A task that ends by itself has already given up its place."""
+        error = aborted() if task.cancelled() else task.exception()
+        if task in (self._writing, self._watching):
+            self._writing, self._watching = (None if each is task else each for each in (self._writing, self._watching))
+            if not self._queue.calls and not task.cancelled():
+                log(logging.ERROR, f'resending is suspended until the next call: {error!r}')
+            for call in list(self._queue.calls):
+                self._queue.end(call, error if isinstance(error, Exception) else aborted())
+
+    async def _write_all(self) -> None:
+        queue = self._queue
+        while queue.entries:
+            link = queue.link
+            if link and link.held and self._watching is None:
+                self._watching = self._start(self._watch())
+            if time.monotonic() >= self._review_at:
+                self._review_at = time.monotonic() + POLL_SECONDS
+                await self._review()
+            elif link is None:
+                nodes = [each for each in self._failover.nodes if self._may_try(each)]
+                await (self._move(nodes[:1]) if nodes else self._pause())
+            elif not link.held and link.is_doubted:
+                self._leave(link)
+            elif time.monotonic() > link.checked_at + _FRESH_SECONDS:
+                # A link holds entries for so long without a sweep only if the event loop has not been running.
+                queue.link = link if link.held else None
+                await self._sweep(link)
+            elif request := queue.next_request(link):
+                await self._write(link, request)
+            else:
+                await self._pause()
+        self._writing = None
+
+    async def _pause(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._bell = loop.create_future()
+        timer = loop.call_later(self._review_at - time.monotonic(), self.wake)
+        try:
+            await self._bell
+        finally:
+            timer.cancel()
+
+    async def _watch(self) -> None:
+        while (link := self._queue.link) and link.held:
+            await asyncio.sleep(min(max(POLL_SECONDS, (time.monotonic() - link.progress_at) / 4), _BACKGROUND_SECONDS))
+            await self._sweep(link)
+            self.wake()
+        self._watching = None
+
+    async def _sweep(self, link: Link) -> None:
+        try:
+            await self._watcher.sweep(link)
+        except Error as error:
+            # A node that is too busy to respond is left only if nothing settles there.
+            if not (error.status == 429 or (error.status == 503 and error.code)):
+                self._end(link, error)
+
+    async def _review(self) -> None:
+        queue, link = self._queue, self._queue.link
+        try:
+            await self._refusals.review()
+        except Error as error:
+            assert link is not None
+            self._end(link, error)
+        if not queue.calls and queue.entries:
+            self.report_failures()
+        if (link := queue.link) is None:
+            return
+        if link.held and time.monotonic() > link.progress_at + queue.stall_seconds:
+            # The node may be cut off. Behind a load balancer, its own address may lead to another.
+            queue.stall_seconds, queue.left[link.identity] = (
+                min(2 * queue.stall_seconds, MAX_STALL_SECONDS),
+                time.monotonic(),
+            )
+            await self._move([*(each for each in self._failover.nodes if each is not link.node), link.node])
+            link.progress_at = time.monotonic()
+        elif better := [each for each in self._refusals.better_nodes(link) if self._may_try(each)]:
+            await self._move([each for each in better if time.monotonic() >= self._shunned_until.get(each, 0)])
+
+    def _may_try(self, node: Node) -> bool:
+        error, is_awaited = self._refusals.failures.get(node), self._queue.calls or self._queue.awaited
+        pause = POLL_SECONDS if is_awaited else _BACKGROUND_SECONDS
+        return error is None or time.monotonic() >= retry_time_of(error, pause)
+
+    async def _move(self, nodes: Sequence[Node]) -> None:
+        """Links to the first node whose handshake succeeds. Until then, the present link stays."""
+        for node in nodes:
+            started_at = time.monotonic()
+            try:
+                link = await self._handshake(node)
+            except Error as error:
+                self._note_failure(node, error)
+                if error.code == 'unreachable' and time.monotonic() - started_at > _BACKGROUND_SECONDS:
+                    self._shunned_until[node] = time.monotonic() + STALL_SECONDS
+                continue
+            if (old := self._queue.link) is None or (old.node, old.identity) != (node, link.identity):
+                if old:
+                    self._failover.demote(old.node)
+                self._queue.start(link)
+                self._failover.prefer(node)
+                self._refusals.failures.pop(node, None)
+                self.report_failures()
+                return
+
+    async def _handshake(self, node: Node) -> Link:
+        """Behind a load balancer, it looks for a node that has the anchor, and that the client has not just left."""
+        links: list[Link] = []
+        failures: list[Error] = []
+        for _ in range(BALANCER_TRIES):
+            try:
+                links.append(await self._anchor.handshake(node))
+            except (BusyError, VerificationError) as error:
+                if error.status or error._is_permanent:
+                    raise
+                failures.append(error)
+            if (links and links[-1].identity not in self._queue.left) or not node.may_be_balanced():
+                break
+        if not links:
+            raise failures[-1]
+        # A later handshake may have moved the anchor.
+        current = [each for each in links if each.tip_height >= self._anchor.height] or links[-1:]
+        return min(current, key=lambda each: self._queue.left.get(each.identity, -math.inf))
+
+    def _leave(self, link: Link) -> None:
+        self._queue.link, self._queue.left[link.identity] = None, time.monotonic()
+        self._failover.demote(link.node)
+
+    def _end(self, link: Link, error: Error) -> None:
+        if link is not self._queue.link:
+            return
+        # The node has restarted, or the anchor is too old for it; or its load balancer has other nodes.
+        is_outdated, is_first = error.code == 'other-node' or error._min_since, link.identity not in self._queue.left
+        if (is_outdated and (is_first or link.has_acknowledged)) or (is_first and link.node.is_balanced()):
+            self._queue.link, self._queue.left[link.identity] = None, time.monotonic()
+        else:
+            self._leave(link)
+            self._note_failure(link.node, error)
+
+    def _note_failure(self, node: Node, error: Error) -> None:
+        # A client of one unknown node does not wait for it to find a network.
+        is_unknown = (
+            len(self._failover.nodes) == 1 and not self._anchor.verifier and self._queue.progress_at == -math.inf
+        )
+        if is_unknown and error.code == 'no-validator' and not error._is_recovering:
+            error._is_permanent = True
+        self._failover.note_failure(node, error)
+        self._failover.demote(node)
+        self._refusals.failures[node], self._review_at = error, -math.inf
+
+    async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
+        if not all(map(self._is_intact, entries)):
+            return
+        for entry in entries:
+            entry.since = entry.since if entry.copies else self._anchor.height + 1
+            self._queue.add_copies(entry, 1)
+        query = {
+            'since': min(each.lowest_since for each in entries),
+            **({'group': 'true'} if entries[0].is_group else {}),
+        }
+        messages = [message for entry in entries for message in entry.messages]
+        request = Request('messages', query, list(map(to_json, messages)), link.identity, is_urgent=True)
+        try:
+            response = await self._post(link, request, entries)
+            body = link.node.body_of(request, response)
+        except Error as error:
+            for entry in entries if error._is_undelivered else ():
+                self._queue.add_copies(entry, -1)
+            await self._on_refusal(link, entries, error)
+            return
+        try:
+            if body.get('ids') != [each.id for each in messages]:
+                raise link.node.bad_reply('acknowledged other messages than it was sent')
+            await self._on_acknowledged(link, entries, response, body)
+        except Error as error:
+            self._end(link, error)
+
+    async def _post(self, link: Link, request: Request, entries: list[QueueEntry]) -> Response:
+        """Counts each repeat after another node's refusal as a copy: a proxy may have tried the named node first."""
+        statuses: list[int] = []
+        try:
+            return await self._failover.respond(link.node, replace(request, statuses=statuses))
+        finally:
+            repeat_count = sum(each != 401 for each in statuses[:-1])
+            for entry in entries if repeat_count else ():
+                self._queue.add_copies(entry, repeat_count)
+
+    def _is_intact(self, entry: QueueEntry) -> bool:
+        """A client without a genesis file can check signatures only once a node has named its chain."""
+        if (call := entry.call) and call.has_unchecked:
+            try:
+                call.check(entry.messages)
+            except ValueError as error:
+                self._queue.end(call, error)
+                return False
+        return True
+
+    async def _on_refusal(self, link: Link, entries: list[QueueEntry], error: Error) -> None:
+        self._review_at = -math.inf
+        if link is not self._queue.link:
+            return
+        link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and is_invalid(error))
+        try:
+            self._refusals.note(link, entries, error)
+            refused = [each for each in link.due if each.call is None and each.refusals.get(link.node) is error]
+            expires_at = refused[0].messages[0].expires_at if refused and not refused[0].is_group else None
+            if error.code == 'expired' and expires_at:
+                await self._watcher.drop_expired(link, expires_at)
+        except Error as failure:
+            self._end(link, failure)
+
+    async def _on_acknowledged(self, link: Link, entries: list[QueueEntry], response: Response, body: Any) -> None:
+        listed = body.get('duplicates')
+        indexes = {each for each in listed if isinstance(each, int)} if isinstance(listed, list) else set()
+        marks, start = {}, 0
+        for entry in entries if indexes else ():
+            marks[entry] = [at for at in range(len(entry.messages)) if start + at in indexes]
+            start += len(entry.messages)
+        repeats = await self._repeats_of(link, marks, _number_of(response, 'diseq-min-height', 0))
+        ticket = _number_of(response, 'diseq-ticket', math.inf)
+        link.has_acknowledged, link.max_bytes = True, min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
+        link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))
+        if link is self._queue.link:
+            self._anchor.note(link, response)
+        for entry in filter(self._queue.entries.__contains__, entries):
+            call = entry.call
+            if entry.refusals:
+                self._failover.report(list(entry.refusals.values()))
+            self._queue.acknowledge(link, entry, ticket)
+            if call:
+                self._tell(call, entry, marks.get(entry, []) if entry.copies == 1 else [], repeats.get(entry, []))
+        # The callers that were just woken get to join the next request.
+        await asyncio.sleep(0)
+
+    def _tell(self, call: Submission, entry: QueueEntry, marks: list[int], repeats: list[int]) -> None:
+        # A repeat within the entry has the id of a message that was stored.
+        foreign = [entry.messages[at].id for at in repeats if entry.start + at not in call.duplicates]
+        call.duplicates.update(entry.start + at for at in repeats)
+        call.acknowledge(len(entry.messages), {*marks, *repeats}, int(entry.lowest_since))
+        if foreign or not entry.open:
+            self._queue.settle([entry], foreign)
+        if call.is_done:
+            self._queue.end(call)
+        else:
+            call.wake()
+
+    async def _repeats_of(
+        self, link: Link, marks: dict[QueueEntry, list[int]], min_height: float
+    ) -> dict[QueueEntry, list[int]]:
+        """Which of the messages that an acknowledgement lists as duplicates fail their calls."""
+        bounds = {
+            (entry, at): self._queue.duplicates.bound_of(entry, entry.messages[at], is_listed=True)
+            for entry, offsets in marks.items()
+            for at in (offsets if entry.call else ())
+        }
+        ids = {entry.messages[at].id for (entry, at), bound in bounds.items() if min_height < bound < math.inf}
+        states = await self._lookups.at_link(link, list(ids))
+        repeats: dict[QueueEntry, list[int]] = {}
+        for (entry, at), bound in bounds.items():
+            state = states.get(entry.messages[at].id, {})
+            if bound == math.inf or (state.get('state') == 'final' and state['height'] < bound):
+                repeats.setdefault(entry, []).append(at)
+        return repeats
+
+
+def _number_of(response: Response, header: str, default: float) -> float:
+    text = response.headers.get(header, '')
+    return int(text) if re.fullmatch('[0-9]{1,15}', text) else default
