@@ -52,6 +52,13 @@ export function unlessAborted<T>(
   })
 }
 
+/** Sets whether a timer keeps the process alive. A browser's timer is a number, and has no such choice. */
+export function keepAlive(timer: unknown, isKept: boolean): void {
+  const handle = timer as { ref?(): void; unref?(): void } | undefined
+  if (isKept) handle?.ref?.()
+  else handle?.unref?.()
+}
+
 /** Resolves after `ms` milliseconds, or immediately when `signal` aborts.
  *  @param isBackground lets the process exit meanwhile. */
 export function sleep(ms: number, signal?: AbortSignal, isBackground = false): Promise<void> {
@@ -63,7 +70,7 @@ export function sleep(ms: number, signal?: AbortSignal, isBackground = false): P
       resolve()
     }
     const timer = setTimeout(end, Math.min(ms, timerMaxMs))
-    if (isBackground) timer.unref?.()
+    if (isBackground) keepAlive(timer, false)
     const remove = onAbort(signal, end)
   })
 }

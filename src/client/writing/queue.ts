@@ -101,9 +101,9 @@ export class Queue {
     entry.notePositions(states)
     for (const [at, state] of states)
       entry.states[at] = entry.states[at]?.isDuplicate ? { ...state, isDuplicate: true } : state
-    const dropped = [...states.values()].filter(({ state }) => state !== 'final').map(({ id }) => id)
-    if (dropped.length > 0 && entry.callers.size === 0)
-      this.#context.endpoints.reports.noteLost(node, dropped, 'they have expired or were refused')
+    const dropped = [...states].flatMap(([at, { state }]) => (state === 'final' ? [] : at))
+    if (dropped.length > 0)
+      this.#reportLost(entry, dropped, { node, message: 'they have expired or were refused' })
     if (entry.open.length === 0) this.retire(entry, node)
     else for (const caller of entry.callers) if (states.has(caller.at ?? -1)) caller.resolve(entry.states)
   }
@@ -146,11 +146,9 @@ export class Queue {
   /** Removes an entry that no node will take. If its caller has been told that a node has it, that is reported. */
   drop(entry: Entry, error: ClientError): void {
     if (!this.has(entry)) return
-    const ids = entry.open.map((at) => (entry.states[at] as MessageState).id)
-    const isUntold = entry.isAcknowledged && entry.callers.size === 0
+    if (entry.isAcknowledged) this.#reportLost(entry, entry.open, error)
     this.fail(entry, error)
     this.#remove(entry)
-    if (isUntold) this.#context.endpoints.reports.noteLost(error.node, ids, error.message)
   }
 
   /** Removes the entries for which nobody waits. */
@@ -210,6 +208,19 @@ export class Queue {
     } catch (error) {
       this.leave(entry, caller, error)
     }
+  }
+
+  /** Reports those of the messages that no caller is about to be told of. */
+  #reportLost(
+    { callers, states }: Entry,
+    indexes: readonly number[],
+    why: Pick<ClientError, 'node' | 'message'>,
+  ): void {
+    const awaited = new Set([...callers].map(({ at }) => at))
+    const ids = indexes.flatMap((at) =>
+      awaited.has(undefined) || awaited.has(at) ? [] : (states[at] as MessageState).id,
+    )
+    this.#context.endpoints.reports.noteLost(why.node, ids, why.message)
   }
 
   #noteFailed(entry: Entry): void {

@@ -4,7 +4,7 @@ import { timerMaxMs } from '../core/durations.ts'
 import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
 import type { CallContext, ClientOptions } from '../core/options.ts'
 import { firstPollMs } from '../core/retries.ts'
-import { childOf, onAbort, sleep } from '../core/signals.ts'
+import { childOf, keepAlive, onAbort, sleep } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
 import { Anchor } from './anchor.ts'
@@ -204,13 +204,12 @@ export class Sender implements Sending {
     if (this.#callerCount !== (change === 1 ? 1 : 0)) return
     this.#attendance?.abort()
     this.#attendance = undefined
-    if (change === -1) this.#ticker?.unref?.()
-    else {
+    if (change === 1) {
       this.#waitingSinceMs = this.context.now()
       this.#neededAtMs = performance.now()
       this.#ticker ??= setInterval(() => this.#tick(), tickMs)
-      this.#ticker.ref?.()
     }
+    keepAlive(this.#ticker, change === 1)
   }
 
   #tick(): void {

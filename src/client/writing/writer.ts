@@ -38,28 +38,30 @@ export async function write(link: Link): Promise<Leaving | undefined> {
       if (context.now() - link.activeAtMs > idleMs) return 'stale'
     }
     const { entries, resumeAtMs } = link.nextRequest()
-    if (entries.length === 0 && link.refused.size > 0) return 'refused'
-    // Another node may recover during a long pause, so the link does not wait that out.
-    const isLong =
-      resumeAtMs < Infinity && resumeAtMs - context.now() > patienceMs && context.nodes.length > 1
-    const leaveAtMs = isLong ? link.startedAtMs + 4 * pollMs : Infinity
-    if (entries.length === 0 && context.now() >= leaveAtMs) return 'refused'
-    if (entries.length === 0) await untilRung(link, Math.min(resumeAtMs, leaveAtMs))
-    else if (
-      !refuseUnprovable(link, entries) &&
-      (await link.ask((own) => post(own, link, entries))) === 'stale'
-    )
-      return 'stale'
+    const leaving = await (entries.length === 0 ? idle(link, resumeAtMs) : sendEntries(link, entries))
+    if (leaving !== undefined) return leaving
     await yieldToCallers()
   }
   return undefined
 }
 
-async function untilRung({ writerBell, signal, sending: { context } }: Link, atMs: number): Promise<void> {
-  if (atMs === Infinity) return writerBell.wait()
-  const pause = childOf(signal)
-  await Promise.race([writerBell.wait(), context.sleep(atMs - context.now(), pause.signal)])
+/** Waits until there may be something to send. @param resumeAtMs when the first pause of an entry ends. */
+async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined> {
+  const { now, sleep, nodes } = link.sending.context
+  if (link.refused.size > 0) return 'refused'
+  if (resumeAtMs === Infinity) return void (await link.writerBell.wait())
+  // Another node may recover during a long pause, so the link does not wait that out.
+  const leaveAtMs =
+    resumeAtMs - now() > patienceMs && nodes.length > 1 ? link.startedAtMs + 4 * pollMs : Infinity
+  if (now() >= leaveAtMs) return 'refused'
+  const pause = childOf(link.signal)
+  await Promise.race([link.writerBell.wait(), sleep(Math.min(resumeAtMs, leaveAtMs) - now(), pause.signal)])
   pause.abort()
+  return undefined
+}
+
+function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | undefined> | undefined {
+  return refuseUnprovable(link, entries) ? undefined : link.ask((own) => post(own, link, entries))
 }
 
 /** Lets the callers that were just woken make their next calls, so that those share a request. A result takes a few

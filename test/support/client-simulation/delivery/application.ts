@@ -99,6 +99,8 @@ export class Application {
       error: error instanceof ClientError ? error : undefined,
     }
     parcel.outcomes.push(outcome)
+    // A call that waits for a message is told instead of `onFailure`.
+    if (outcome.error?.status === 410) for (const id of outcome.error.ids ?? []) this.reported.add(id)
     if (/was rolled back/.test(outcome.error?.message ?? '') && connection === this.#connection)
       await this.#reconnect(outcome.error as ClientError)
     return outcome
