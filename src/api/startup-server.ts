@@ -30,7 +30,7 @@ export async function serveStartup(
       response.writeHead(503, { 'content-type': 'text/plain; charset=utf-8' }).end(reason())
       return
     }
-    // Released clients treat `no-validator` like a node that is down, whereas they retry `not-ready` at the same node.
+    // Clients treat `no-validator` like a node that is down, whereas they retry `not-ready` at the same node.
     const error = new ApiError(path === '/health/ready' ? 'not-ready' : 'no-validator', reason())
     response.writeHead(error.status, { 'content-type': problemType }).end(problemText(error))
   })

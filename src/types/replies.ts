@@ -12,16 +12,15 @@ export interface ValidatorsReply {
   readonly quorum: number
   /** Indexed by validator index. A validator that has left keeps its entry, with power 0. */
   readonly validators: readonly ValidatorReply[]
-  /** This and the following fields are absent in earlier releases. */
-  readonly height?: number
+  readonly height: number
   /** First height of this set. */
-  readonly from?: number
-  /** The first height at which the node can verify that the set applies; null for none. Absent before release 0.4.0. */
-  readonly verifiedFrom?: number | null
+  readonly from: number
+  /** The first height at which the node can verify that the set applies; null for none. */
+  readonly verifiedFrom: number | null
   /** The number of validator set changes up to this set. */
-  readonly number?: number
+  readonly number: number
   /** The encoded set, in base64. */
-  readonly set?: string
+  readonly set: string
 }
 
 export interface ValidatorReply {
@@ -31,7 +30,7 @@ export interface ValidatorReply {
   readonly peerId: PeerId
   readonly power: number
   readonly signing?: SigningStatus
-  /** The release of its node. Null for 0.4.0 or older, and absent if the node is not connected to it. */
+  /** The release of its node. Null if it names none, and absent if the node is not connected to it. */
   readonly version?: string | null
 }
 
@@ -57,17 +56,16 @@ export interface PoolReply {
   /** Totals for the whole pool. */
   readonly messageCount: number
   readonly sizeBytes: number
-  /** Expected queueing delay for a message that arrives now; null if the next block or two will drain the pool.
-   *  Undefined for an older node. */
-  readonly expectedWaitMs?: number | null
+  /** Expected queueing delay for a message that arrives now; null if the next block or two will drain the pool. */
+  readonly expectedWaitMs: number | null
   readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPosition)[]
 }
 
 interface PoolPosition {
   /** When the node first received the message. */
   readonly receivedAt: number
-  /** Validators whose pool commitments for this height list it. Undefined for an older node. */
-  readonly listedBy?: readonly number[]
+  /** Validators whose pool commitments for this height list it. */
+  readonly listedBy: readonly number[]
 }
 
 /** A final message, with the height and time of its block. */

@@ -1,4 +1,4 @@
-// What a node reports about itself and its peers, as a client of any release may receive it. The node's own views
+// What a node reports about itself and its peers. The node's own views
 // (api/node-views.ts) are derived from these types, and the API's schemas must have the same fields.
 import type { BlockId, Hash, PeerId } from './primitives.ts'
 
@@ -11,34 +11,34 @@ export interface SigningStatus {
   readonly reason: string
   /** Why a follower could not sign if it became a validator now. */
   readonly obstacle?: string
-  /** Machine-readable form of `obstacle`. Absent in earlier releases. */
+  /** Machine-readable form of `obstacle`. */
   readonly obstacleCode?: string
 }
 
 export interface NodeStatus {
-  /** The network's health, as seen by the node. This and the next four fields are absent in earlier releases. */
-  readonly health?: {
+  /** The network's health, as seen by the node. */
+  readonly health: {
     /** `weak`: fault tolerance is reduced. `halted`: no block can be finalized. `behind`: this node is not ready. */
     readonly state: 'well' | 'weak' | 'halted' | 'behind'
     readonly sentence: string
   }
   /** Problems that require operator action. */
-  readonly alarms?: readonly { readonly name: string; readonly problem: string; readonly remedy: string }[]
-  readonly faultModel?: string
+  readonly alarms: readonly { readonly name: string; readonly problem: string; readonly remedy: string }[]
+  readonly faultModel: string
   /** The protocol version in effect at the next height. */
-  readonly rules?: number
+  readonly rules: number
   /** Blocks per era; 0 if the chain has no eras. */
-  readonly eraBlocks?: number
+  readonly eraBlocks: number
   readonly chainId: string
   readonly genesisHash: Hash
   readonly version: string
-  /** The latest protocol version that the node supports. Absent in earlier releases. */
-  readonly protocol?: number
+  /** The latest protocol version that the node supports. */
+  readonly protocol: number
   readonly peerId: PeerId
   /** The node's validator index; null for a follower. */
   readonly validator: number | null
-  /** The oldest block that the node retains. Absent in earlier releases, which never prune. */
-  readonly firstHeight?: number
+  /** The oldest block that the node retains. */
+  readonly firstHeight: number
   readonly finalHeight: number
   readonly finalBlockId: BlockId
   /** Milliseconds since the Unix epoch, like all times here. */
@@ -53,16 +53,16 @@ export interface NodeStatus {
   readonly reason?: string
   /** Machine-readable reason: catching-up, no-validators, no-quorum, disk-stalled, forked or outdated. */
   readonly reasonCode?: string
-  /** Signing status of the node's own voting key. This and `warnings` are absent in earlier releases. */
-  readonly signing?: SigningStatus
+  /** Signing status of the node's own voting key. */
+  readonly signing: SigningStatus
   /** Problems that need the operator's attention. */
-  readonly warnings?: readonly { readonly code: string; readonly reason: string }[]
+  readonly warnings: readonly { readonly code: string; readonly reason: string }[]
   /** Open change requests that await a `diseq validators` command from the node's operator. */
   readonly changeRequests?: readonly {
     readonly id: string
     readonly summary: string
-    /** Who has signed it. Release 0.8.0 does not say. */
-    readonly signedBy?: string
+    /** Who has signed it. */
+    readonly signedBy: string
     readonly action: string
   }[]
   /** Present only if the node is joining, is leaving or has left the validator set. */
@@ -88,18 +88,17 @@ export interface NodeStatus {
     readonly timesAway: number
   }
   readonly peerCount: number
-  /** The node's resident memory without mapped files, and its container's limit or else the machine's memory. Absent in
-   *  earlier releases, and without the right to read everything. */
+  /** The node's resident memory without mapped files, and its container's limit or else the machine's memory. Absent
+   *  without the right to read everything. */
   readonly memory?: { readonly usedBytes: number; readonly limitBytes: number } | undefined
-  /** Whether the node connects only to validators and listed peers. Absent in earlier releases. */
-  readonly permissioned?: boolean
-  /** Absent in earlier releases. */
+  /** Whether the node connects only to validators and listed peers. */
+  readonly permissioned: boolean
   readonly guards?: GuardsReply | undefined
-  /** Whether the node says that it has `attest: on`. Absent in releases up to 0.6.0. */
+  /** Whether the node says that it has `attest: on`. */
   readonly attests?: boolean | undefined
-  /** Whether the node skips blocks when it is far behind. Absent in releases up to 0.6.0. */
+  /** Whether the node skips blocks when it is far behind. */
   readonly usesStateSync?: boolean
-  /** Time of the node's oldest block. This and the next three are absent in releases up to 0.6.0. */
+  /** Time of the node's oldest block. */
   readonly firstBlockTime?: number | undefined
   /** The block rate over the last 256 blocks. */
   readonly blocksPerDay?: number | undefined
@@ -131,8 +130,8 @@ export interface NodeStatus {
   readonly pool: {
     readonly messageCount: number
     readonly sizeBytes: number
-    /** The limit on `sizeBytes`. Absent in earlier releases. */
-    readonly maxBytes?: number
+    /** The limit on `sizeBytes`. */
+    readonly maxBytes: number
   }
   readonly startedAt: number
 }
@@ -144,13 +143,13 @@ export interface PeerReply {
   readonly validator: number | null
   /** Its final height, if it has reported one. */
   readonly finalHeight: number | null
-  /** What the peer announces. Absent until it has, and in earlier releases. */
+  /** What the peer announces. Absent until it has. */
   readonly guards?: GuardsReply | undefined
-  /** Whether the node says that it has `attest: on`. Absent in releases up to 0.6.0. */
+  /** Whether the node says that it has `attest: on`. */
   readonly attests?: boolean | undefined
 }
 
-/** How a node keeps outsiders out. A field is absent if the node's release does not announce it. */
+/** How a node keeps outsiders out. */
 interface GuardsReply {
   readonly permissioned: boolean
   readonly accounts?: boolean | undefined

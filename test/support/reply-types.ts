@@ -1,5 +1,4 @@
-// `npm run types` checks that what a node answers fits the public types of the client. Those are declared separately,
-// because they also describe earlier releases.
+// `npm run types` checks that what a node answers fits the public types of the client.
 import type { PeerView, StatusView } from '../../src/api/node-views.ts'
 import type { NodeStatus, PeerReply } from '../../src/client/json/replies.ts'
 

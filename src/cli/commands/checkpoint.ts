@@ -27,11 +27,10 @@ async function printCheckpoint(options: Options, { terminal }: Context): Promise
   const { node, status } = await findLatest(httpOf(nodes), terminal)
   const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = status
   const client = new Client({ nodes: [node] })
-  const { from, verifiedFrom, set } = (await client.validators({ height: finalHeight + 1 })) ?? {}
-  if (from === undefined || set === undefined)
-    throw new Failure(
-      `${node}: this node does not report its validator set; upgrade it to the latest release`,
-    )
+  const reply = await client.validators({ height: finalHeight + 1 })
+  if (reply === undefined)
+    throw new Failure(`${node}: does not know the next block's validator set; try again`)
+  const { from, verifiedFrom, set } = reply
   const checkpoint: CheckpointJson = {
     type: 'diseq/1/checkpoint',
     genesis: genesisHash,

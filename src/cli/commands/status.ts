@@ -42,7 +42,7 @@ export function addStatusCommand(program: Command, context: Context): void {
 async function printStatus({ node, json, check, failOnAlarm }: Options, context: Context): Promise<void> {
   const { terminal } = context
   const status = await new Client({ nodes: [node], timeoutMs }).status()
-  const isDown = !status.isReady || status.health?.state === 'halted'
+  const isDown = !status.isReady || status.health.state === 'halted'
   if (((check || failOnAlarm) && isDown) || (failOnAlarm && (await hasAlarm(node, status))))
     context.exitCode = exitCodes.failed
   if (json) {
@@ -60,7 +60,6 @@ async function printStatus({ node, json, check, failOnAlarm }: Options, context:
 
 /** @throws Failure if the node hides its alarms, which must not pass for having none. */
 async function hasAlarm(node: string, { alarms }: NodeStatus): Promise<boolean> {
-  if (alarms === undefined) throw new Failure(`${node}: this release reports no alarms; upgrade the node`)
   if (alarms.length > 0) return true
   // This route needs the same right as the alarms.
   if ((await optionalDetails<Details>(node, '/v1/peers')).peers !== undefined) return false
@@ -69,33 +68,33 @@ async function hasAlarm(node: string, { alarms }: NodeStatus): Promise<boolean> 
   )
 }
 
-/** The verdict, then each alarm with its remedy. Nodes of earlier releases report neither. */
-export function headlinesOf({ health, alarms = [], signing, validator }: NodeStatus): readonly string[] {
+/** The verdict, then each alarm with its remedy. */
+export function headlinesOf({ health, alarms, signing, validator }: NodeStatus): readonly string[] {
   const causeOf = (problem: string) => {
-    if (validator !== null && problem === signing?.reason) return 'see "voting key" below'
-    return health?.state !== 'well' && health?.sentence.includes(problem) ? 'see above' : problem
+    if (validator !== null && problem === signing.reason) return 'see "voting key" below'
+    return health.state !== 'well' && health.sentence.includes(problem) ? 'see above' : problem
   }
   const problems = alarms.map(
     ({ name, problem, remedy }) =>
       `${formatText(`${name}: ${causeOf(problem)}`)}\n  Action: ${formatText(remedy)}`,
   )
-  return health === undefined ? [] : [formatText(verdictOf(health, alarms).sentence), ...problems, '']
+  return [formatText(verdictOf(health, alarms).sentence), ...problems, '']
 }
 
 /** Human-readable labels and values. */
 export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
   const { refused = [], p2pAddresses = [], validators = [], successors = [] } = details
-  const { validator, signing, membership, warnings = [], finalHeight, synchrony } = status
+  const { validator, signing, membership, warnings, finalHeight, synchrony } = status
   const { memory } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   // Each cause appears once, and an alarm comes with its action.
-  const isNew = (cause: string) => !status.alarms?.some(({ problem }) => problem === cause)
+  const isNew = (cause: string) => !status.alarms.some(({ problem }) => problem === cause)
   const { reason = 'starting' } = status
   const ready = status.isReady ? 'ready' : `not ready${isNew(reason) ? `: ${reason}` : ''}`
   const blockTime = finalHeight === 0 ? 'no blocks yet' : formatTime(status.finalBlockTime)
   return [
     ['node', `${role}, version ${status.version}, ${ready}`],
-    ...rowIf(validator !== null && signing !== undefined, 'voting key', signing?.reason),
+    ...rowIf(validator !== null, 'voting key', signing.reason),
     ...rowIf(membership !== undefined, 'membership', membership?.reason),
     ...requestRows(status),
     ...successors.map((each): Row => ['successor', formatText(successorText(each))]),
@@ -119,7 +118,7 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
       .slice(0, refusedShown)
       .map(({ peerId, host, time }): Row => ['refused', `${peerId} from ${host}, ${formatTime(time)}`]),
     ['chain', status.chainId],
-    ...rowIf(status.faultModel !== undefined, 'rules', rulesText(status)),
+    ['rules', rulesText(status)],
     ...rowIf(
       validators.some(({ version }) => version !== undefined),
       'versions',
@@ -149,7 +148,7 @@ function commandsOf(action: string, id: string): string {
 }
 
 function growthRows(status: NodeStatus): Row[] {
-  const { firstHeight = 1, firstBlockTime, blocksPerDay, history, eraBlocks, disk } = status
+  const { firstHeight, firstBlockTime, blocksPerDay, history, eraBlocks, disk } = status
   const date = firstBlockTime === undefined ? '' : ` (${formatTime(firstBlockTime)})`
   const earlier = firstHeight === 1 ? '' : '; earlier blocks are not stored on this node'
   const rows: Row[] = []
@@ -186,7 +185,7 @@ function allowsText({ validators, listedPeers }: NonNullable<NodeStatus['allows'
   return `${plural(validators, 'validator')} and ${plural(listedPeers, 'listed peer')}`
 }
 
-function rulesText({ faultModel, rules, eraBlocks = 0, blocksPerDay }: NodeStatus): string {
+function rulesText({ faultModel, rules, eraBlocks, blocksPerDay }: NodeStatus): string {
   const eras =
     eraBlocks === 0 ? 'no eras' : `eras of ${eraBlocks} blocks${atCurrentRate(eraBlocks, blocksPerDay)}`
   return `protocol ${rules}, fault model ${faultModel}, ${eras}`

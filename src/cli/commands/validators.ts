@@ -205,7 +205,7 @@ async function list(
     )
   ) {
     const { health } = await client.status()
-    if (health !== undefined) terminal.note(`Health: ${formatText(health.sentence)}`)
+    terminal.note(`Health: ${formatText(health.sentence)}`)
   }
 }
 

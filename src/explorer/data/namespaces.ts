@@ -149,7 +149,7 @@ export async function loadNamespaceProof(
 async function blocksToSpan(
   namespace: string,
   { from, to }: Range,
-  { firstHeight = 1, finalHeight }: Awaited<ReturnType<typeof client.status>>,
+  { firstHeight, finalHeight }: Awaited<ReturnType<typeof client.status>>,
 ): Promise<number> {
   const start = from === undefined ? { order: 'desc', from: `${to}/0` } : { from: `${from}/0` }
   const { messages } = await readMessages(namespace, { ...start, limit: String(entriesMax) })

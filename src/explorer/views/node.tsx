@@ -35,7 +35,7 @@ export function NodeView() {
       lead="The node that serves this explorer."
       actions={<LinkButton to={{ view: 'compare' }}>Compare with another node</LinkButton>}
     >
-      {node.alarms?.map((alarm) => (
+      {node.alarms.map((alarm) => (
         <Alarm key={alarm.name} {...alarm} />
       ))}
       <Stats
@@ -45,7 +45,7 @@ export function NodeView() {
             node.validator === null ? 'Follower' : 'Validator',
             node.validator === null ? 'does not vote' : validatorName(node.validator),
           ],
-          ['Version', node.version, `up to protocol ${node.protocol ?? 1}`],
+          ['Version', node.version, `up to protocol ${node.protocol}`],
           ['Uptime', durationOf(Math.max(0, now - node.startedAt)), node.isReady ? 'ready' : 'not ready'],
         ]}
       />
@@ -53,7 +53,7 @@ export function NodeView() {
         <Facts
           rows={[
             ['Peer id', <code>{node.peerId}</code>],
-            ['Chain', `${node.chainId}, protocol ${node.rules ?? 1}, ${node.faultModel} fault model`],
+            ['Chain', `${node.chainId}, protocol ${node.rules}, ${node.faultModel} fault model`],
             ['Genesis hash', <code>{node.genesisHash}</code>],
             ['Not ready', node.reason],
           ]}
@@ -67,7 +67,7 @@ export function NodeView() {
 }
 
 function Storage(node: NodeStatus) {
-  const { firstHeight = 1, finalHeight, firstBlockTime, history, eraBlocks, blocksPerDay, disk } = node
+  const { firstHeight, finalHeight, firstBlockTime, history, eraBlocks, blocksPerDay, disk } = node
   const stored = `${firstHeight.toLocaleString()} to ${finalHeight.toLocaleString()}`
   return (
     <Card title="Storage">

@@ -1,6 +1,6 @@
 // Tracks which other validators are online, and how long the rest have been offline. A validator is online if it
-// responds on a connection to this node, or if peers relay its heartbeats. Earlier releases send no heartbeats, so
-// votes in new blocks also count. One that responds, but is behind and gets no blocks, is stuck.
+// responds on a connection to this node, or if peers relay its heartbeats. Votes in new
+// blocks also count. One that responds, but is behind and gets no blocks, is stuck.
 import { heartbeatIntervalMs } from '../../network/index.ts'
 import { behindMax } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'

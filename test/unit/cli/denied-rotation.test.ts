@@ -386,7 +386,14 @@ test('the status names the latest successor, without an alarm, until it is denie
   const renamed = withEntries(removal, { ...aValidator(5), name: 'other' })
   node.apply(renamed)
   node.apply(withEntries(requestFrom(renamed, { 4: 0 }), aValidator(4)))
-  const status = { validator: null, finalHeight: 0, pool: { sizeBytes: 0 } }
+  const status = {
+    validator: null,
+    finalHeight: 0,
+    pool: { sizeBytes: 0 },
+    alarms: [],
+    warnings: [],
+    signing: {},
+  }
   const rows = () => rowsOf(status, node.start().view).filter(([label]) => label === 'successor')
   assert.deepEqual([rows().length, node.start().alarm], [1, ''])
   assert.match(rows()[0][1], namesSuccessor)

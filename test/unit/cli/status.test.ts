@@ -14,6 +14,14 @@ const status = {
   view: 0,
   pool: { messageCount: 0, sizeBytes: 0 },
   peerCount: 3,
+  firstHeight: 1,
+  faultModel: 'byzantine',
+  rules: 3,
+  eraBlocks: 0,
+  signing: { isSigning: true, code: 'signing', reason: 'signing' },
+  health: { state: 'well', sentence: 'Idle.' },
+  alarms: [],
+  warnings: [],
 } as NodeStatus
 
 const rowOf = (label: string, changes: Partial<NodeStatus>) =>
@@ -27,7 +35,6 @@ test('status says of a validator that is ready and signs nothing that it does no
   }
   assert.deepEqual(rowOf('voting key', { signing }), [signing.reason])
   assert.deepEqual(rowOf('voting key', { signing, validator: null }), [], 'a node that follows has none')
-  assert.deepEqual(rowOf('voting key', {}), [], 'a node of an earlier version does not tell')
 })
 
 test('status groups the validators by the release that they run', () => {
@@ -35,7 +42,6 @@ test('status groups the validators by the release that they run', () => {
   const validators = Object.entries(versions).map(([name, version]) => ({ name, version, power: 1 }))
   const rows = rowsOf(status, { validators: [...validators, { name: 'former', power: 0 }] })
   assert.equal(new Map(rows).get('versions'), '0.5.0: anna, cleo; unknown: ben; not connected: dan')
-  assert.deepEqual(rowOf('versions', {}), [], 'a node of an earlier version does not tell')
 })
 
 test('status begins with how the network is, and with the remedy of each alarm', () => {
@@ -46,7 +52,6 @@ test('status begins with how the network is, and with the remedy of each alarm',
     'DiseqClockOff: the clock is wrong\n  Action: synchronize it with NTP',
     '',
   ])
-  assert.deepEqual(headlinesOf(status), [], 'a node of an earlier version does not tell')
 })
 
 test('status shows each warning, and no time for a block that is not there', () => {
