@@ -69,7 +69,7 @@ export function sleep(ms: number, signal?: AbortSignal, isBackground = false): P
       remove()
       resolve()
     }
-    const timer = setTimeout(end, Math.min(ms, timerMaxMs))
+    const timer = setTimeout(end, Math.min(Math.max(ms, 0), timerMaxMs))
     if (isBackground) keepAlive(timer, false)
     const remove = onAbort(signal, end)
   })

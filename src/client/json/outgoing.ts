@@ -40,6 +40,8 @@ const synonyms = new Map([
 /** The tag of a signed message's envelope, as it looks in base64 and in hex. */
 const encodedTag = /^(?:DmRpc2VxLzEvc2lnbmVk|(?:0x|\\x)?0[eE]64697365712[fF]312[fF]7369676[eE]6564)/
 
+const restore = 'store it with messageToText, and read it with messageFromText'
+
 /** A Celestia namespace in hex, as its 29 bytes, its 28-byte id or that id's last ten bytes; or in base64. */
 const blobNamespace = /^(?:0[xX])?(?:0{36}|0{38})?[\da-fA-F]{20}$|^A{25}[\da-zA-Z+/]{14}=$/
 
@@ -66,6 +68,22 @@ export function checkMessage(message: OutgoingMessage, options?: object): void {
   if (blobNamespace.test(namespace ?? '')) warnOfBlobNamespace(namespace as string)
 }
 
+/** Checks a message that goes out as it is, and not as the content of another. Nodes accept a damaged signed message, but
+ *  readers skip it. @returns whether it is signed. @throws as `checkMessage` */
+export function checkOutgoing(message: OutgoingMessage, options?: object): boolean {
+  checkMessage(message, options)
+  const isSigned = decodeEnvelope(message.data) !== undefined
+  if (isSigned && !Number.isFinite(message.expiresAt))
+    throw new RangeError(
+      `expiresAt: the signed message has lost it, so readers would skip the message; ${restore}`,
+    )
+  if (!isSigned && isEncodedEnvelope(message.data))
+    throw new RangeError(
+      `data: the signed message is still encoded as text, so readers would skip it; ${restore}`,
+    )
+  return isSigned
+}
+
 /** Use it instead of spreading a program's message, which would drop the fields that are getters, as in an ORM's rows.
  *  It leaves out a field that is null, which a node reads as missing. */
 export function copyOf<T extends object>(message: T): T {
@@ -86,10 +104,10 @@ export function dataOf(data: string | Uint8Array): Uint8Array {
 }
 
 /** Applies `convert` to each message, and adds `index` to the error of the one that fails. */
-export function mapMessages<T, R>(messages: readonly T[], convert: (message: T) => R): R[] {
+export function mapMessages<T, R>(messages: readonly T[], convert: (message: T, index: number) => R): R[] {
   return Array.from(messages, (message, index) => {
     try {
-      return convert(message)
+      return convert(message, index)
     } catch (error) {
       throw Object.assign(error as Error, { index })
     }
@@ -136,26 +154,18 @@ function claimedIdOf({ id }: Row): string | undefined {
  *  all that the signature does, and is much cheaper to check.
  *  @returns whether the field `id` is the message's id. @throws RangeError */
 function checkSigned(row: Row): boolean {
-  const { data, expiresAt } = row
+  const { data } = row
   const claimed = claimedIdOf(row)
-  const id = claimed && idOf(row)
-  if (id !== undefined && id === claimed) return true
+  if (claimed === undefined) return false
+  const id = idOf(row)
+  if (id === claimed) return true
   const isSigned = decodeEnvelope(data) !== undefined
   const isText = !isSigned && isEncodedEnvelope(data)
   if (!isSigned && !isText) return false
-  const restore = 'store it with messageToText, and read it with messageFromText'
-  if (claimed !== undefined && (id === undefined || id !== realIds.get(data))) {
+  if (id === undefined || id !== realIds.get(data)) {
     const cause = isText ? 'its data is still encoded as text' : 'a field has changed or is missing'
     throw new RangeError(`id: the signed message no longer matches it, because ${cause}; ${restore}`)
   }
-  if (isText)
-    throw new RangeError(
-      `data: the signed message is still encoded as text, so readers would skip it; ${restore}`,
-    )
-  if (!Number.isFinite(expiresAt))
-    throw new RangeError(
-      `expiresAt: the signed message has lost it, so readers would skip the message; ${restore}`,
-    )
   return false
 }
 

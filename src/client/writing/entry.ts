@@ -1,9 +1,8 @@
 // One call of `send` in the queue: its encoded messages, what nodes have said about them, and who waits for them.
-import { decodeEnvelope } from '../../codec/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import type { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
-import { checkMessage, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
+import { checkOutgoing, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none is sent after one has failed. */
@@ -98,15 +97,14 @@ export class Entry {
   constructor(messages: readonly OutgoingMessage[], options: CallOptions, number: number) {
     const keys = new Set<OrderKey>(options.sequence && [options.sequence])
     let sizeBytes = 0
-    this.#texts = mapMessages(messages, (message) => {
-      checkMessage(message, options)
+    this.#texts = mapMessages(messages, (message, at) => {
+      const isSigned = checkOutgoing(message, options)
+      if (!isSigned && !message.timestamp) this.plain.push(at)
       const text = JSON.stringify(messageToJson(message))
       keys.add(message.namespace ?? undefined)
       sizeBytes += text.length + 1
       return text
     })
-    for (const [at, { timestamp, data }] of messages.entries())
-      if (!timestamp && decodeEnvelope(data) === undefined) this.plain.push(at)
     this.number = this.askedAt = number
     this.options = options
     this.ids = messages.map(idOf)

@@ -18,6 +18,8 @@ export const requestBytesMax = 1_000_000
 /** How long a node may stay busy, or settle nothing, before the client tries another. */
 export const patienceMs = 5_000
 
+const trialMs = 2_000
+
 /** What the links of one client share. */
 export interface Sending {
   readonly context: CallContext
@@ -42,12 +44,22 @@ export async function shakeHands(
 ): Promise<Handshake> {
   const { node } = context
   const own = { ...context, busyTimeoutMs: 0 }
-  const status = await anchor.update(own, ({ nodeId }) => !avoided.has(nodeId)).catch(explainProxyRefusal)
+  const update = (timeoutMs: number) =>
+    anchor.update({ ...own, timeoutMs }, ({ nodeId }) => !avoided.has(nodeId))
+  // A connection that has been idle may be dead, and no caller's timeout replaces it, so it gets only a short trial.
+  const isOnTrial = context.endpoints.of(node).isConnected && context.timeoutMs > trialMs
+  const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
+  const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
   const found = { node, nodeId, isReady: Object(status.body).isReady !== false }
   if (anchor.sets === undefined || status.settled !== undefined) return { ...found, canProve: true }
   const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)
   return { ...found, canProve: account === undefined || bodyOf<AccountReply>(account).read !== 'none' }
+}
+
+function unlessTimeout(error: unknown): undefined {
+  if (error instanceof ClientError && error.code === 'timeout') return undefined
+  throw error
 }
 
 function explainProxyRefusal(error: unknown): never {

@@ -264,8 +264,10 @@ test("the example's relay publishes a backlog that is too large for one request"
     const reply = await served(url, init)
     // The builder puts all messages of a block into one batch, which holds only a few of this size.
     const accepted = node.waiting.splice(0)
-    for (const message of accepted) await node.chain.builder.addBlock({ messages: [message] })
-    if (accepted.length > 0) node.finalise()
+    for (const message of accepted) {
+      await node.chain.builder.addBlock({ messages: [message] })
+      node.finalise(1)
+    }
     return reply
   }
   const diseq = await connect({ nodes: 'http://a', fetch: behindNginx, trust: node.chain.trust })

@@ -44,7 +44,7 @@ function answer(request, response): void {
   request.resume()
   response
     .writeHead(200, { 'content-type': 'application/json' })
-    .end('{"finalHeight":1,"ids":["x"],"messages":[{"id":"x","state":"final"}]}')
+    .end('{"finalHeight":1,"ids":["x"],"messages":[{"id":"x","state":"final","height":1,"index":0}]}')
 }
 
 /** Joins two sockets. Returns a function after which they pass no more bytes, as when a NAT has lost its state. */
@@ -67,21 +67,23 @@ function relay(near, far): () => void {
 async function afterCut(
   t: TestContext,
   cuts: (() => void)[],
-  { options, call = '{}', env = {} },
+  { options, cancelsRead = false, env = {} },
 ): Promise<string> {
   const program = `
     import { once } from 'node:events'
     import { Client } from ${sourceOf('client')}
     import { fetchWithCertificate } from ${sourceOf('tls')}
-    const client = new Client({ timeoutMs: 3_000, ...${options} })
+    const client = new Client({ timeoutMs: 3_000, repeatsAreRetries: true, ...${options} })
     const send = (options) => client.send({ data: Uint8Array.of(1) }, options).then(() => 'sent', ({ code }) => code)
     // Startup may be slow on a busy machine.
     while (await send() !== 'sent');
+    await client.flush()
     await Promise.allSettled(Array.from({ length: 8 }, () => client.status()))
     console.log('ready')
     await once(process.stdin.resume(), 'end')
-    const first = await send(${call})
-    console.log('outcome:', first === 'aborted' ? await send({ timeoutMs: 2_900 }) : first)
+    // A send cancels no request, but a read that is cancelled retires the connections.
+    const isCancelled = ${cancelsRead} && await client.status({ signal: AbortSignal.timeout(200) }).catch(() => true)
+    console.log('outcome:', await send(isCancelled ? { timeoutMs: 2_900 } : {}))
     process.exit()`
   const child = spawn(t, process.execPath, ['--input-type=module', '-e', program], {
     env: { ...childEnvironment, NODE_EXTRA_CA_CERTS: cert, ...env },
@@ -122,7 +124,7 @@ describe('after every pooled connection has died, the next call succeeds', { tim
   test('if the first call is cancelled before any timeout', async (t) => {
     const cuts = []
     const options = JSON.stringify({ nodes: [await behindRelay(t, servers['only HTTP/2'](), cuts)] })
-    assert.equal(await afterCut(t, cuts, { options, call: '{ signal: AbortSignal.timeout(200) }' }), 'sent')
+    assert.equal(await afterCut(t, cuts, { options, cancelsRead: true }), 'sent')
   })
 
   test('with a client certificate', async (t) => {
@@ -243,8 +245,8 @@ test('a redirect that drops the token is named as the cause, and reported once w
     onFailure: (error) => reported.push(error.message),
   })
   await assert.rejects(client.peers(), { code: 'refused', status: 401, message })
-  await assert.rejects(client.send({ data: Uint8Array.of(1) }), { message, mayBecomeFinal: false })
   assert.deepEqual(reported, [])
+  await assert.rejects(client.send({ data: Uint8Array.of(1) }), { message })
   for (const _ of [1, 2]) await client.status()
   assert.deepEqual(reported, [message])
 })

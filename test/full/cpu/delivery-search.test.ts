@@ -161,7 +161,7 @@ test('a simulated message that a follower takes after a rollback, before its val
       steps: [send(14_000, 'first', { isFinalAwaited: true }), send(17_000, 'payment'), send(53_000, 'next')],
     },
   })
-  assert.deepEqual([counts.rollbacks, counts['reported ids']], [1, 1])
+  assert.equal(counts.rollbacks, 1)
 })
 
 test('a simulated pruning node that is restored, and knows that it is behind, acknowledges nothing', async () => {

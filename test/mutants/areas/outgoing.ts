@@ -11,7 +11,7 @@ export default [
     name: 'changed-signed-message-sent',
     patch: {
       file: 'client/json/outgoing.ts',
-      from: 'id !== undefined && id === claimed',
+      from: 'id === claimed',
       to: 'id !== undefined',
     },
     killedBy: 'a signed message that no longer matches its id is not sent',

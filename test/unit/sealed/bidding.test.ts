@@ -33,7 +33,7 @@ async function announced(bidders: string, deadline = opensAt, earlier?: World) {
     writeCount: 0,
     beforeBid: async (): Promise<unknown> => undefined,
     fetch: (async (url, init) => {
-      const isWrite = init?.method === 'POST' && !String(url).includes('states')
+      const isWrite = init?.method === 'POST' && String(url).includes('/messages?')
       if (isWrite) {
         auction.writeCount += 1
         await auction.beforeBid()
@@ -132,9 +132,8 @@ test('a bid whose fate is unknown is told apart from one that no node has stored
   const { world, bid } = await announced('anyone')
   const { fetch = assert.fail } = world.reader()
   await assert.rejects(bid({ fetch, waitTimeoutMs: 0 }), { code: 'unconfirmed', id: /^[\da-f]{64}$/ })
-  const readOnly: typeof fetch = async (url, init) =>
-    init?.method === 'POST' ? new Response('read only', { status: 403 }) : fetch(url, init)
-  await assert.rejects(bid({ fetch: readOnly }), { name: 'ClientError', mayBecomeFinal: false })
+  world.node.refusal = { kind: 'refused', code: 'forbidden', reason: 'read only' }
+  await assert.rejects(bid({ fetch }), { name: 'ClientError', mayBecomeFinal: false })
 })
 
 async function commandFor(t: TestContext, earlier?: World) {
