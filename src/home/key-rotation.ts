@@ -1,6 +1,6 @@
 // Replaces a node's keys within its home, which keeps the chain, the pending messages, the settings and the accounts. To
 // the network, the new keys are another validator (protocol S10).
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { rulesOf } from '../codec/index.ts'
 import { publicKeyOf } from '../crypto/native/index.ts'
@@ -12,6 +12,7 @@ import {
   readServedSets,
   readSigningNumber,
 } from '../storage/index.ts'
+import { withRightsFor } from '../storage/identity.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { Genesis, PeerId, PublicKey } from '../types/index.ts'
 import { loadConfig } from './config.ts'
@@ -27,7 +28,7 @@ import {
   readVotingKeys,
 } from './keys.ts'
 import { quietly } from './root-access.ts'
-import { readFile } from './text.ts'
+import { isThere, readFile } from './text.ts'
 
 interface Rotation {
   readonly peerId: PeerId
@@ -38,6 +39,7 @@ interface Rotation {
 /** The voting key is last, so a rotation is complete once it is in place. */
 const seeds = ['nodeSeed', 'vrfSeed', 'votingSeed'] as const
 const nextFolder = 'next'
+const retiredFolder = 'retired'
 /** Beside the waiting keys, if they may have signed in another copy of the home. */
 const distrustName = 'may-have-signed'
 
@@ -59,6 +61,16 @@ export function nextKeysHome(home: string): string {
 export function waitingPeerId(home: string): PeerId | undefined {
   const next = join(homePaths(home).keys, nextFolder)
   return exists(homePaths(next).nodeSeed) ? peerIdOfHome(next) : undefined
+}
+
+/** The directories of the keys that rotations have replaced, each in the layout of a home. */
+export function retiredHomes(home: string): string[] {
+  const folder = join(homePaths(home).keys, retiredFolder)
+  return (exists(folder) ? withRightsFor(folder, (own) => readdirSync(own)) : [])
+    .filter((name) => /^before-[0-9a-f]{16}$/.test(name))
+    .sort()
+    .map((name) => join(folder, name))
+    .filter((each) => isThere(homePaths(each).votingSeed))
 }
 
 /** Makes the waiting keys, if any, begin with a signing recovery. The present key's recovery may have ended by then. */
@@ -97,7 +109,7 @@ export async function finishRotation(
   const genesis = readGenesisFile(paths.genesis)
   const { votingKey, peerId } = publicKeysOf(readKeys(next))
   const oldKey = publicKeyOf(readVotingKeys(home).votingSeed)
-  const retired = join(paths.keys, 'retired', `before-${votingKey.slice(0, 16)}`)
+  const retired = join(paths.keys, retiredFolder, `before-${votingKey.slice(0, 16)}`)
   const database = exists(paths.database) ? await LevelStore.open(paths.database) : undefined
   let unlock = async () => {}
   try {

@@ -5,7 +5,7 @@
 import { rename } from 'node:fs/promises'
 import { type BindingsAndLists, decodeBindingsAndLists, encodeBindingsAndLists } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
-import type { AttesterStore, Log } from '../replica/ports.ts'
+import type { AttesterStore, Log, StoredAttesters } from '../replica/ports.ts'
 import { isIoError } from '../storage/index.ts'
 import { behindLinks, freeName, readIfThere, replaceFile } from '../storage/whole-file.ts'
 import type { Hash } from '../types/index.ts'
@@ -17,7 +17,7 @@ export async function openAttesterFile(
   genesisHash: Hash,
   log: Pick<Log, 'warn'>,
 ): Promise<AttesterStore> {
-  let known: BindingsAndLists = { cards: [], lists: [] }
+  let known: StoredAttesters = { cards: [], lists: [] }
   try {
     const file = await readIfThere(path)
     if (file !== undefined) known = contentOf(file.toString(), genesisHash)
@@ -32,20 +32,36 @@ export async function openAttesterFile(
   }
   return {
     known,
-    save: (kept) => {
-      const bytes = encodeBindingsAndLists(kept)
-      const stored = { genesisHash, sha256: sha256Hex(bytes), content: Buffer.from(bytes).toString('base64') }
+    save: ({ signed = [], ...kept }) => {
+      const lists = signed.map((list) => ({ ...list, attestations: [] }))
+      const stored = { genesisHash, ...encoded(kept), signed: encoded({ cards: [], lists }) }
       return replaceFile(path, Buffer.from(`${JSON.stringify(stored)}\n`))
     },
   }
 }
 
-function contentOf(text: string, genesisHash: Hash): BindingsAndLists {
-  const stored = JSON.parse(text) as Record<string, unknown>
-  const bytes = Buffer.from(String(stored.content), 'base64')
+function contentOf(text: string, genesisHash: Hash): StoredAttesters {
+  const stored = JSON.parse(text) as Encoded & { readonly genesisHash: unknown; readonly signed?: Encoded }
   if (stored.genesisHash !== genesisHash) throw new Error('it belongs to another chain')
-  if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
-  const decoded = decodeBindingsAndLists(bytes, Number.POSITIVE_INFINITY)
-  if (!decoded.ok) throw new Error(decoded.reason)
-  return decoded.value
+  // Release 0.9.0 and earlier did not store the signed lists.
+  const signed = stored.signed === undefined ? [] : decoded(stored.signed).lists
+  return { ...decoded(stored), ...(signed.length > 0 && { signed }) }
+}
+
+interface Encoded {
+  readonly sha256: unknown
+  readonly content: unknown
+}
+
+function encoded(kept: BindingsAndLists): Encoded {
+  const bytes = encodeBindingsAndLists(kept)
+  return { sha256: sha256Hex(bytes), content: Buffer.from(bytes).toString('base64') }
+}
+
+function decoded({ sha256, content }: Encoded): BindingsAndLists {
+  const bytes = Buffer.from(String(content), 'base64')
+  if (sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
+  const result = decodeBindingsAndLists(bytes, Number.POSITIVE_INFINITY)
+  if (!result.ok) throw new Error(result.reason)
+  return result.value
 }

@@ -160,7 +160,9 @@ class Node implements RunningNode {
     }
     await removeDamagedPages(home.paths.database)
     parts.add(indexNamespaces({ index: home.namespaces, store, replica, log }))
-    if (config.answerSealed === 'on') {
+    const own = { votingKey: role.keys.votingKey, open: role.open }
+    const openingKeys = [own, ...home.retiredKeys.flatMap(({ key }) => key ?? [])]
+    for (const { votingKey, open } of config.answerSealed === 'on' ? openingKeys : []) {
       const opener = new Opener({
         genesis,
         replica,
@@ -168,8 +170,8 @@ class Node implements RunningNode {
         log,
         clock: systemClock,
         onFatal: home.fail,
-        votingKey: role.keys.votingKey,
-        open: role.open,
+        votingKey,
+        open,
         count: home.metrics.countSealedCalls(),
       })
       const unsubscribe = replica.onFinal((event) => opener.onFinal(event))

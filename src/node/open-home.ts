@@ -26,6 +26,7 @@ import { openFileLimit, sharesOf } from './open-files.ts'
 import type { Parts } from './parts.ts'
 import { type LocalIdentity, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
+import { openRetiredKeys, type RetiredKey } from './signing/retired-keys.ts'
 import type { SlowStart } from './slow-start.ts'
 import type { DiskStall } from './health/disk-stall.ts'
 
@@ -66,6 +67,7 @@ export interface OpenHome extends NodeContext {
   readonly checkpoint: Checkpoint | undefined
   readonly sets: ValidatorSets
   readonly role: Role
+  readonly retiredKeys: readonly RetiredKey[]
   /** The process's open file limit. */
   readonly fileLimit: number
 }
@@ -114,6 +116,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     checkpoint,
     sets,
     role,
+    retiredKeys: openRetiredKeys(home, genesis.hash, role.keys.votingKey, log),
     fileLimit,
   }
 }

@@ -5,7 +5,16 @@ import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import type { ExecutionOptions } from './blocks/execution.ts'
 import type { OldBlocks } from './sync/old-blocks.ts'
-import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
+import type {
+  AttesterStore,
+  AttestingKey,
+  FormerAttester,
+  Clock,
+  Keys,
+  Log,
+  Transport,
+  Verifier,
+} from './ports.ts'
 import type { ValidatorSets } from './validator-sets.ts'
 import type { Schemes } from './signature-schemes.ts'
 import type { ForkStore } from './synchronous/forks.ts'
@@ -46,6 +55,7 @@ export interface ReplicaOptions {
   readonly signing: AnySigning | undefined
   /** Undefined if the node does not sign for contracts on Ethereum. */
   readonly attestingKey?: AttestingKey | undefined
+  readonly retiredKeys?: readonly FormerAttester[] | undefined
   /** Persists the lists of validators that sign for Ethereum. By default the lists are kept in memory only. */
   readonly attesterStore?: AttesterStore
   readonly transport: Transport

@@ -1,7 +1,15 @@
 // The replica's ports: interfaces for the clock, the network and keys. A node implements them in node/clock.ts,
 // node/network-ports.ts, node/signing/own-keys.ts and network/frames/verify.ts; the simulator has its own. Storage is
 // passed as a ChainStore and a SigningRecord, which have small ports of their own.
-import type { Ask, BindingsAndLists, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
+import type {
+  Ask,
+  AttesterList,
+  BindingsAndLists,
+  FinalBlock,
+  Frame,
+  RequestName,
+  SetRules,
+} from '../codec/index.ts'
 import type { Input } from '../consensus/index.ts'
 import type { StatementKind } from '../crypto/domain.ts'
 import type {
@@ -85,10 +93,22 @@ export interface AttestingKey {
 
 /** Persists the validators' Ethereum addresses and the signed lists of attesters (validators that sign for
  *  Ethereum). */
+export interface StoredAttesters extends BindingsAndLists {
+  /** The highest list of each content that this node has signed, whether or not it has enough signatures. */
+  readonly signed?: readonly AttesterList[]
+}
+
 export interface AttesterStore {
   /** What the store held at startup. */
-  readonly known: BindingsAndLists
-  save(kept: BindingsAndLists): Promise<void>
+  readonly known: StoredAttesters
+  save(kept: StoredAttesters): Promise<void>
+}
+
+/** A key that the node had before a rotation. */
+export interface FormerAttester {
+  readonly votingKey: PublicKey
+  /** Undefined if the node does not sign for contracts. */
+  readonly attestingKey?: AttestingKey | undefined
 }
 
 export interface Keys {

@@ -74,6 +74,12 @@ export interface NodeStatus {
     readonly mayStop: boolean
     readonly reason: string
   }
+  /** The keys that rotations have replaced, by their directories in `keys/retired`; absent if there are none. */
+  readonly retiredKeys?: readonly {
+    readonly name: string
+    readonly mayDelete: boolean
+    readonly reason: string
+  }[]
   /** Delays over the last ten minutes; only in the synchronous fault model. */
   readonly synchrony?: {
     /** The genesis file's bound on the delay between honest validators. */

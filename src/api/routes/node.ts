@@ -50,6 +50,7 @@ function addStatus(scope: FastifyInstance, { ports, tickets }: ApiContext): void
             disk: undefined,
             backup: undefined,
             changeRequests: undefined,
+            retiredKeys: undefined,
           }
       return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },

@@ -219,6 +219,14 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       },
       { description: 'Present only for an incoming or outgoing validator.' },
     ),
+    retiredKeys: listOf(
+      objectOf<views.RetiredKeyView>({
+        name: { ...text, description: 'Its directory in keys/retired.' },
+        mayDelete: { type: 'boolean', description: 'Whether no sealed message or contract needs it.' },
+        reason: text,
+      }),
+      { description: "The keys that rotations have replaced in this node's home; absent if there are none." },
+    ),
     warnings: listOf(warning, { description: 'Warnings for the operator; empty if there are none.' }),
     peerCount: u32,
     permissioned: {
@@ -267,6 +275,7 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       'reasonCode',
       'isBehind',
       'membership',
+      'retiredKeys',
       'changeRequests',
       'guards',
       'attests',

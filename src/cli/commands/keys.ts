@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { isEncrypted } from '../../home/encrypted-key.ts'
 import { homePaths } from '../../home/home.ts'
-import { finishRotation, nextKeysHome } from '../../home/key-rotation.ts'
+import { finishRotation, nextKeysHome, retiredHomes } from '../../home/key-rotation.ts'
 import {
   hasKeys,
   hasNodeKeyAlone,
@@ -93,7 +93,9 @@ async function switchKeys({ home, json }: Options, { terminal }: Context): Promi
   const { peerId, retired } = await finishRotation(home, (old) => deny(home, old))
   if (json) return terminal.print(JSON.stringify({ home, peerId, retired }))
   terminal.print(`${home} now has the new keys. Start the node, and submit the change request.`)
-  terminal.print(`The old keys are in ${retired}; delete them once the change is in effect.`)
+  terminal.print(
+    `The old keys are in ${retired}. The node still needs them, until "diseq status" says that they can be deleted.`,
+  )
 }
 
 /** The old key stays a validator's for a while, so a thief could read and write through this node. */
@@ -131,7 +133,9 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
     terminal.note("This is a remote signer's home. Without a node key, it has no validator record.")
   const record = isSigner ? publicVotingKeysOf(home) : validatorRecordOf(readKeys(home), { name, power })
   if (encrypt || decrypt) {
-    sealKeys(home, encrypt ? (early ?? readNewPassphrase(folder)) : undefined)
+    const passphrase = encrypt ? (early ?? readNewPassphrase(folder)) : undefined
+    // The node reads its retired keys with the same passphrase.
+    for (const each of [home, ...retiredHomes(home)]) sealKeys(each, passphrase)
     terminal.note(
       encrypt
         ? `The voting key in ${folder} is now encrypted. A lost passphrase cannot be recovered. Earlier copies remain unencrypted.`

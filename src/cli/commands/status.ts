@@ -96,6 +96,9 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['node', `${role}, version ${status.version}, ${ready}`],
     ...rowIf(validator !== null, 'voting key', signing.reason),
     ...rowIf(membership !== undefined, 'membership', membership?.reason),
+    ...(status.retiredKeys ?? []).map(
+      ({ name, reason }): Row => ['retired key', formatText(`${name}: ${reason}`)],
+    ),
     ...requestRows(status),
     ...successors.map((each): Row => ['successor', formatText(successorText(each))]),
     ...warnings

@@ -169,7 +169,7 @@ function addSigningCommands(validators: Command, { terminal }: Context): void {
     .addOption(nodeOption())
     .option(
       '--without <validator...>',
-      'validators whose nodes not to wait for: they may halt at a protocol upgrade, or be unreachable from this node',
+      'validators whose nodes not to wait for: they may halt at a protocol upgrade, not attest, or be unreachable from this node',
     )
     .action(async (file: string, others: readonly string[], options: SubmitOptions) => {
       const id = idIn(file)

@@ -31,6 +31,7 @@ import {
   contentsIn,
   hashFiles,
   keyNames,
+  retiredKeyNames,
   settingNames,
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
@@ -110,7 +111,7 @@ async function addPrivateFiles(
   validators: readonly Validator[],
 ): Promise<Pick<Contents, 'denials'>> {
   const { home, settings } = options
-  for (const name of [...keyNames, ...settingNames, 'peers.json'])
+  for (const name of [...keyNames, ...retiredKeyNames(home), ...settingNames, 'peers.json'])
     copyIfThere(join(home, name), join(draft, name))
   copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
   requireWholeKeySet(draft, home)

@@ -5,11 +5,12 @@
 //                 own checksums, which the backup has verified unless the last two fields are missing
 import { createHash } from 'node:crypto'
 import { createReadStream, lstatSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { isIoError } from '../../storage/errors.ts'
 import { exists } from '../../storage/whole-file.ts'
 import { isJson } from '../../util/json.ts'
 import { HomeError } from '../home-error.ts'
+import { retiredHomes } from '../key-rotation.ts'
 import type { Owner } from './owner.ts'
 
 export const backupType = 'diseq/1/backup'
@@ -23,7 +24,7 @@ export const keyNames = ['keys/vrf.seed', 'keys/node.seed', 'keys/voting.seed']
 export const settingNames = ['guards.yaml', 'config.yaml']
 /** The same at every node. */
 export const chainNames = ['forks.json', 'attesters.json', 'genesis.json']
-/** Every file that a backup may have outside its database. */
+/** Every file that a backup may have outside its database, except for the retired keys. */
 export const fileNames = [
   ...keyNames,
   ...settingNames,
@@ -33,6 +34,13 @@ export const fileNames = [
   'checkpoint.json',
   listName,
 ]
+
+/** The files of the retired keys in a home or a backup, some of which may not exist. */
+export function retiredKeyNames(directory: string): string[] {
+  return retiredHomes(directory).flatMap((each) =>
+    keyNames.map((name) => `keys/retired/${basename(each)}/${name}`),
+  )
+}
 
 export interface Contents {
   readonly type: typeof backupType
@@ -85,10 +93,10 @@ function checksumOf(contents: Contents): string {
   return createHash('sha256').update(JSON.stringify(contents)).digest('hex')
 }
 
-/** The hashes of those of `fileNames` that are regular files in a directory. */
+/** The hashes of those of `fileNames` and the retired keys that are regular files in a directory. */
 export async function hashFiles(directory: string): Promise<Record<string, string>> {
   const files: Record<string, string> = {}
-  for (const name of fileNames) {
+  for (const name of [...fileNames, ...retiredKeyNames(directory)]) {
     if (lstatSync(join(directory, name), { throwIfNoEntry: false })?.isFile() !== true) continue
     const hash = createHash('sha256')
     for await (const chunk of createReadStream(join(directory, name))) hash.update(chunk)

@@ -31,6 +31,7 @@ import { markUpgraded } from '../access-checks.ts'
 import { keepGuards } from '../guards.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
+import { retiredHomes } from '../key-rotation.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
 import { asUser, isInSettingsDirectory, quietly } from '../root-access.ts'
 import { inDirectory, StagingDirectory } from '../root-directories.ts'
@@ -43,6 +44,7 @@ import {
   isBackup,
   keyNames,
   listName,
+  retiredKeyNames,
   settingNames,
   verifiedContents,
 } from './contents.ts'
@@ -224,9 +226,10 @@ async function recover(
 /** @returns the files that were kept although the backup's differ. */
 async function restoreFiles(restoring: Restoring): Promise<string[]> {
   const { directory, home, accountsFile, contents, owner } = restoring
-  const [from, to] = [homePaths(directory), homePaths(home)]
+  const from = homePaths(directory)
   const kept: string[] = []
-  const names = Object.keys(contents.files).filter((name) => name !== listName && fileNames.includes(name))
+  const retired = retiredKeyNames(directory).filter((name) => name in contents.files)
+  const names = [...fileNames.filter((name) => name !== listName && name in contents.files), ...retired]
   const saved = new Map(names.map((name) => [name, readFile(join(directory, name))]))
   if (contents.denials !== undefined) saved.set('denials.json', Buffer.from(contents.denials))
   const put = (name: string, path: string, mode: number): void => {
@@ -256,8 +259,10 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
     else if (!quietly(() => readFile(path).equals(readFile(from.accounts)))) kept.push(withoutAliases(path))
   }
   for (const name of [...chainNames, 'checkpoint.json']) add(name)
-  withRightsFor(to.keys, (own) => mkdirSync(own, { recursive: true, mode: 0o700 }))
-  for (const name of keyNames) add(name)
+  for (const name of [...retired, ...keyNames]) {
+    withRightsFor(dirname(join(home, name)), (own) => mkdirSync(own, { recursive: true, mode: 0o700 }))
+    add(name)
+  }
   return kept
 }
 
@@ -307,7 +312,13 @@ async function updateContacts({ directory, home, contents }: Restoring): Promise
 function giveHome({ home, owner }: Restoring): void {
   const { signingRecord } = homePaths(home)
   const lock = `${signingRecord}.lock`
-  const own = [...fileNames, 'keys', 'upgraded'].map((name) => join(home, name))
+  const retired = retiredHomes(home).flatMap((each) =>
+    [...keyNames, 'keys', ''].map((name) => join(each, name)),
+  )
+  const own = [
+    ...retired,
+    ...[...fileNames, 'keys/retired', 'keys', 'upgraded'].map((name) => join(home, name)),
+  ]
   const paths =
     currentRestriction() === undefined
       ? [...own, signingRecord, ...readdirSync(lock).map((name) => join(lock, name)), lock, `${home}/.`]

@@ -7,6 +7,7 @@ import {
   type GrowthView,
   type LogLevel,
   type MembershipView,
+  type RetiredKeyView,
   type OperatorView,
   type ProgressView,
   requireOwnBlocks,
@@ -74,6 +75,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly warnings: () => readonly WarningView[]
   readonly changeRequests?: Pick<ChangeRequests, 'view' | 'awaiting'>
   readonly membership: () => MembershipView | undefined
+  readonly retiredKeys?: () => RetiredKeyView[]
   /** Undefined unless the fault model is synchronous. */
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
   readonly version: string
@@ -157,7 +159,6 @@ export function apiView(options: ApiViewOptions): ApiPorts {
         ? undefined
         : 'This node serves no blocks until it has verified that they lead to its checkpoint.',
     status: () => {
-      const membership = options.membership()
       const found = findings()
       const { eraBlocks, protocol: rules } = replica.sets.next.set
       return {
@@ -182,7 +183,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
         usesStateSync: options.usesStateSync,
         startedAt: options.startedAt,
         signing: found.signing,
-        ...(membership === undefined ? {} : { membership }),
+        ...keysStatus(options),
         ...awaitingStatus(options),
         warnings: found.warnings,
         ...(options.synchrony === undefined ? {} : { synchrony: options.synchrony.view() }),
@@ -198,6 +199,14 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     },
   }
   return ports
+}
+
+function keysStatus(options: ApiViewOptions): {
+  membership?: MembershipView
+  retiredKeys?: RetiredKeyView[]
+} {
+  const [membership, retiredKeys = []] = [options.membership(), options.retiredKeys?.()]
+  return { ...(membership && { membership }), ...(retiredKeys.length > 0 && { retiredKeys }) }
 }
 
 function ownNameProblem(sources: ApiViewOptions & SigningSources) {

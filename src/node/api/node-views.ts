@@ -1,6 +1,8 @@
 // Assembles the views of a running node that the API, the metrics and the operator log read.
 
-import { basename } from 'node:path'
+import { basename, join } from 'node:path'
+import { Bookmark } from '../../storage/index.ts'
+import type { PublicKey } from '../../types/index.ts'
 import {
   type ApiPorts,
   type ApiServer,
@@ -28,7 +30,8 @@ import { ChainTimes } from '../health/chain-times.ts'
 import { Disks } from '../health/disk-forecast.ts'
 import { LagWatch, releaseProblem } from '../health/sync-status.ts'
 import { LostBlocks } from '../health/lost-blocks.ts'
-import { membershipOf } from './membership-view.ts'
+import { UnopenedMessages } from '../unopened-messages.ts'
+import { membershipOf, retiredKeyOf } from './membership-view.ts'
 import { watchForOperator } from '../health/operator-log.ts'
 import { PendingKeys } from './trie-view.ts'
 import {
@@ -108,15 +111,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
       ...chain.watches.flatMap((watch) => watch.warnings()),
       ...writeWatch.warnings(),
     ],
-    membership: () =>
-      membershipOf({
-        sets: replica.sets,
-        votingKey: role.keys.votingKey,
-        isValidator: replica.validator !== undefined,
-        finalHeight: replica.head.state.height,
-        leaving: replica.leaving,
-        handover: replica.attesting.lists.handover,
-      }),
+    ...watchKeys(home, chain, () => ports.readiness().isReady),
     version: softwareVersion(),
     startedAt,
     proofs: new ProofMaker({
@@ -142,6 +137,43 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     writeFigures: () => budgets.writeBudget.figures(),
   })
   return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+}
+
+/** Reports for how long the node's present key and its retired ones are needed. */
+function watchKeys(
+  { genesis, role, retiredKeys, store, paths, log, parts }: OpenHome,
+  { replica }: OpenChain,
+  isReady: () => boolean,
+): Pick<ApiViewOptions, 'membership' | 'retiredKeys'> {
+  const { sets, attesting } = replica
+  const bookmarkOf = (validator: number) => new Bookmark(join(paths.database, `sealed-${validator}`))
+  const watch = (votingKey: PublicKey) => {
+    const unopened = new UnopenedMessages({ genesis, votingKey, sets, store, bookmarkOf, log })
+    replica.onFinal(() => unopened.wake())
+    parts.add(() => unopened.stop())
+    unopened.wake()
+    return () => ({
+      sets,
+      votingKey,
+      handover: attesting.lists.handoverOf(votingKey),
+      unopened: unopened.state,
+    })
+  }
+  const own = watch(role.keys.votingKey)
+  const retired = retiredKeys.map(({ key, ...rest }) => ({ ...rest, needs: key && watch(key.votingKey) }))
+  return {
+    membership: () =>
+      membershipOf({
+        ...own(),
+        isValidator: replica.validator !== undefined,
+        finalHeight: replica.head.state.height,
+        leaving: replica.leaving,
+      }),
+    retiredKeys: () =>
+      retired
+        .filter(({ isDeleted }) => !isDeleted())
+        .map(({ name, needs }) => retiredKeyOf(name, needs && { ...needs(), isSynced: isReady() })),
+  }
 }
 
 function watchMissingBlocks({ old, role, config, log, parts }: OpenHome, { replica, network }: OpenChain) {

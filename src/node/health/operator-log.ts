@@ -192,8 +192,9 @@ export class OperatorLog {
     }
     const { reason } = membership
     // Log each reason only once: the state of an outgoing validator can flap while clients still send it messages.
-    if (this.#loggedMembership.has(reason)) return
-    this.#loggedMembership.add(reason)
+    const withoutCounts = reason.replace(/ \(\d.*/, '')
+    if (this.#loggedMembership.has(withoutCounts)) return
+    this.#loggedMembership.add(withoutCounts)
     this.#options.log.info({ height: finalHeight }, `this node ${reason}`)
   }
 

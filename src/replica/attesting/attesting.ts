@@ -64,7 +64,12 @@ export class Attesting {
     if (request.kind !== 'attesters')
       return (request.isForAll ? this.all(request) : undefined) ?? this.#own(request)
     this.lists.bindings.learn(request.cards, from)
-    return this.#replyWith(await this.lists.sign(request.height))
+    const own = await this.lists
+      .sign(request.height)
+      .catch(
+        (error: unknown) => void this.#options.log.warn({ error }, 'could not record a signed attester list'),
+      )
+    return this.#replyWith(own)
   }
 
   /** Collects all validators' attestations of final blocks. Address bindings are always verified, signatures only where

@@ -29,7 +29,8 @@ export class KeptLists {
   readonly #signed = new Map<string, AttesterList>()
 
   /** @param isCancelled whether a validator has two address bindings. A contract may trust a list that omits it. */
-  constructor(lists: readonly SignedList[], isCancelled: IsUncounted) {
+  constructor(lists: readonly SignedList[], isCancelled: IsUncounted, signed: readonly AttesterList[] = []) {
+    for (const list of signed) this.noteSigned(list)
     this.#lists = lists
     this.#isCancelled = isCancelled
   }
@@ -37,6 +38,10 @@ export class KeptLists {
   /** Sorted by height. */
   get all(): readonly SignedList[] {
     return this.#lists
+  }
+
+  get signed(): AttesterList[] {
+    return [...this.#signed.values()]
   }
 
   /** The newest list, if it equals `own` apart from its height. */
@@ -84,9 +89,11 @@ export class KeptLists {
     return [...this.#signed.values()].some((signed) => signed.height > list.height && !isAlike(signed, list))
   }
 
-  noteSigned(list: AttesterList): void {
-    if (list.height > (this.#signed.get(contentOf(list))?.height ?? 0))
-      this.#signed.set(contentOf(list), list)
+  /** @returns whether that is new. */
+  noteSigned(list: AttesterList): boolean {
+    const isNew = list.height > (this.#signed.get(contentOf(list))?.height ?? 0)
+    if (isNew) this.#signed.set(contentOf(list), list)
+    return isNew
   }
 
   /** Whether a list is worth storing because it is the successor of an end or has new content, assuming that its

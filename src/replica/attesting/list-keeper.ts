@@ -15,7 +15,7 @@ import {
   type SignedList,
   setOfGenesis,
 } from '../../codec/index.ts'
-import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import type { Height, PeerId, PublicKey, ValidatorIndex } from '../../types/index.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import { logFailure } from '../failed-requests.ts'
 import { AddressBindings } from './address-bindings.ts'
@@ -41,13 +41,20 @@ const roundAwaitedMs = 4_000
 /** How long a round's result is reused for clients, unless a new block arrives. */
 const roundSharedMs = 1_000
 
+interface PendingHandover {
+  /** The validators that have no address binding. */
+  readonly notAttesting: readonly ValidatorIndex[]
+  /** Set if this node does not attest. */
+  readonly isOff?: true
+}
+
 export class ListKeeper {
   readonly bindings: AddressBindings
   readonly #options: AttestingOptions
   readonly #signatures: Signatures
   readonly #kept: KeptLists
   readonly #rounds: Rounds
-  readonly #handover: Handover
+  readonly #handovers: ReadonlyMap<PublicKey, Handover>
   /** The newest set, when this node learned of it, and whether it has asked its validators for their bindings. */
   #set = { number: -1, sinceMs: 0, isAsked: false }
   #lastRound = { height: -1, endMs: 0 }
@@ -67,12 +74,14 @@ export class ListKeeper {
       this.#isSaved = false
       this.#rounds.soon()
     })
-    const lists = options.attesterStore?.known.lists ?? []
-    this.#kept = new KeptLists(lists, (validator) => this.bindings.isCancelled(validator))
-    this.#handover = new Handover(options, this.#kept)
+    const { lists = [], signed } = options.attesterStore?.known ?? {}
+    this.#kept = new KeptLists(lists, (validator) => this.bindings.isCancelled(validator), signed)
+    const { keys, attestingKey, retiredKeys = [] } = options
+    const all = [{ votingKey: keys.votingKey, attestingKey }, ...retiredKeys]
+    this.#handovers = new Map(all.map((key) => [key.votingKey, new Handover(options, this.#kept, key)]))
   }
 
-  /** A node that does not attest runs rounds only on demand. */
+  /** A node that does not attest runs rounds only on demand, unless it awaits a handover. */
   start(): void {
     this.onFinal()
     if (this.#options.attestingKey !== undefined) this.#rounds.repeat()
@@ -89,6 +98,7 @@ export class ListKeeper {
     const { number } = sets.newest.set
     const isNewSet = number !== this.#set.number
     if (isNewSet) this.#set = { number, sinceMs: clock.elapsedMs(), isAsked: false }
+    if (isNewSet && this.#awaited.length > 0) this.#rounds.repeat()
     if (isNewSet || this.#needsBlock) this.#rounds.soon()
     this.#needsBlock = false
   }
@@ -98,9 +108,22 @@ export class ListKeeper {
     return this.#kept.all.at(-1)
   }
 
-  /** Defined while contracts still need this outgoing validator. Lists the validators that have no address binding. */
-  get handover(): { readonly notAttesting: readonly ValidatorIndex[] } | undefined {
-    return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutBinding() }
+  /** Defined while contracts still need this outgoing validator. */
+  get handover(): PendingHandover | undefined {
+    return this.handoverOf(this.#options.keys.votingKey)
+  }
+
+  /** As `handover`, for this node's present key or a retired one. */
+  handoverOf(votingKey: PublicKey): PendingHandover | undefined {
+    if (this.#handovers.get(votingKey)?.awaited === undefined) return undefined
+    return {
+      notAttesting: this.#withoutBinding(),
+      ...(this.#options.attestingKey === undefined && { isOff: true }),
+    }
+  }
+
+  get #awaited(): AttesterList[] {
+    return [...this.#handovers.values()].flatMap(({ awaited }) => awaited ?? [])
   }
 
   answer({ from, skip, cards }: KeptListsRequest, peer: PeerId): BindingsAndLists {
@@ -133,8 +156,10 @@ export class ListKeeper {
     const attestation = await this.#signatures.sign(statementOfList(list))
     // This is checked last, because another list may have been signed in the meantime.
     if (attestation === undefined || this.#kept.isOvertaken(list)) return undefined
-    this.#kept.noteSigned(list)
-    return attestation
+    if (this.#kept.noteSigned(list)) this.#isSaved = false
+    // A contract may get this list, so it needs a successor even after a restart.
+    await this.#save()
+    return this.#rounds.isStopped ? undefined : attestation
   }
 
   #namesNewest({ height }: Pick<AttesterList, 'height'>): boolean {
@@ -168,7 +193,7 @@ export class ListKeeper {
   }
 
   #isDone(): boolean {
-    return this.#isUpToDate() && this.#hasAskedAll() && this.#handover.awaited === undefined
+    return this.#isUpToDate() && this.#hasAskedAll() && this.#awaited.length === 0
   }
 
   async #round(): Promise<boolean> {
@@ -188,7 +213,7 @@ export class ListKeeper {
     const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= bindingsAwaitedMs
     const peers = registryPeers(this.#options)
     const isDone = this.#isDone()
-    const open = [...this.#kept.ends(), this.#handover.awaited].flatMap((list) => list?.height ?? [])
+    const open = [...this.#kept.ends(), ...this.#awaited].map(({ height }) => height)
     const from = this.#kept.all.length === 0 ? 0 : Math.min(...open)
     this.#turn += historiesPerRound
     await Promise.all(
@@ -214,7 +239,7 @@ export class ListKeeper {
       this.bindings.learn(reply.cards, peerId)
       // Process peers sequentially: most return the same lists, which are then verified only once.
       if (!(await this.#checks.run(() => this.#adopt(reply.lists, peerId)))) return
-      this.#handover.note(validator, reply.lists)
+      for (const handover of this.#handovers.values()) handover.note(validator, reply.lists)
       if (reply.lists.length < listsPerReply) return
       await pause(clock, readEveryMs)
     }
@@ -259,12 +284,23 @@ export class ListKeeper {
       const { attestations } = await askToAttest(this.#options, peerId, request)
       return this.bindings.genuine(attestations.slice(0, 1), peerId)[0]
     })
-    const answers = (await Promise.all([this.sign(list.height), ...asked])).flatMap((each) => each ?? [])
+    const answers = (await Promise.all([this.#signWithAllKeys(list), ...asked])).flatMap((each) => each ?? [])
     if (!this.#kept.wants({ ...list, attestations: answers })) return
     const attestations: Attestation[] = []
     // An honest peer may know more bindings and so have signed a different list.
     for (const each of answers) if (await this.#signatures.holds(statement, each)) attestations.push(each)
     this.#keep({ ...list, attestations })
+  }
+
+  /** Peers take one signature from a node, so they get a retired key's with the list that this node stores. */
+  async #signWithAllKeys(list: AttesterList): Promise<Attestation[]> {
+    const own = await this.sign(list.height)
+    if (own === undefined) return []
+    const needed = this.#options.retiredKeys?.filter(
+      ({ votingKey }) => this.handoverOf(votingKey) !== undefined,
+    )
+    const others = needed?.map((key) => this.#signatures.sign(statementOfList(list), key)) ?? []
+    return [own, ...(await Promise.all(others)).flatMap((each) => each ?? [])]
   }
 
   #keep(list: SignedList): void {
@@ -277,11 +313,14 @@ export class ListKeeper {
     )
   }
 
+  /** Also waits for a write that another call has started. */
   async #save(): Promise<void> {
     const { attesterStore } = this.#options
-    if (this.#isSaved || this.#rounds.isStopped || attesterStore === undefined) return
-    this.#isSaved = true
-    this.#saving = attesterStore.save({ cards: this.bindings.all(), lists: this.#kept.all })
+    if (!this.#isSaved && !this.#rounds.isStopped && attesterStore !== undefined) {
+      this.#isSaved = true
+      const { all: lists, signed } = this.#kept
+      this.#saving = attesterStore.save({ cards: this.bindings.all(), lists, signed })
+    }
     await this.#saving.catch((error: unknown) => {
       this.#isSaved = false
       throw error

@@ -3,7 +3,7 @@ import type { VerifySigned } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { SummaryStore } from '../blocks/stored-summaries.ts'
-import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport } from '../ports.ts'
+import type { AttesterStore, AttestingKey, FormerAttester, Clock, Keys, Log, Transport } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
 export interface AttestingOptions {
@@ -16,6 +16,7 @@ export interface AttestingOptions {
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */
   readonly attestingKey?: AttestingKey | undefined
+  readonly retiredKeys?: readonly FormerAttester[] | undefined
   readonly attesterStore?: AttesterStore | undefined
   readonly verifySigned: VerifySigned
   readonly transport: Omit<Transport<'attest' | 'attesters' | 'range'>, 'publish'>

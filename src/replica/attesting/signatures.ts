@@ -3,6 +3,7 @@ import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from
 import type { StatementKind } from '../../crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
+import type { FormerAttester } from '../ports.ts'
 import type { AttestingOptions } from './options.ts'
 import { spaced, within } from './timing.ts'
 
@@ -44,11 +45,12 @@ export class Signatures {
   /** Attests a statement that this node has verified itself. It signs even without voting power, because a contract may
    *  still trust an older list that includes this validator. Undefined if the node does not attest or its signer is
    *  offline. */
-  async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
-    const { attestingKey: key, sets, keys, anchor, clock, log } = this.#options
-    const validator = sets.indexOf(keys.votingKey)
+  async sign({ kind, bytes }: Statement, retired?: FormerAttester): Promise<Attestation | undefined> {
+    const { attestingKey, sets, keys, anchor, clock, log } = this.#options
+    const { votingKey, attestingKey: key } = retired ?? { votingKey: keys.votingKey, attestingKey }
+    const validator = sets.indexOf(votingKey)
     if (key === undefined || validator === undefined || !anchor.isTied) return undefined
-    const name = `${kind} ${bytesToHex(bytes)}`
+    const name = `${validator} ${kind} ${bytesToHex(bytes)}`
     let signature = this.#signed.touch(name)
     if (signature === undefined) {
       await this.#untilSignature()

@@ -18,6 +18,15 @@ export default [
     killedBy: 'an interrupted rotation is completed',
   },
   {
+    name: 'signed-list-is-forgotten',
+    patch: {
+      file: 'replica/attesting/kept-lists.ts',
+      from: 'for (const list of signed) this.noteSigned(list)',
+      to: '',
+    },
+    killedBy: 'a list that was signed but not stored is awaited too',
+  },
+  {
     name: 'mailed-genesis-refused',
     patch: {
       file: 'client/connect/settings.ts',

@@ -20,7 +20,7 @@ import { attestationPorts } from '../../../src/node/api/attestations-view.ts'
 import { Attesting } from '../../../src/replica/attesting/attesting.ts'
 import type { AttestingOptions } from '../../../src/replica/attesting/options.ts'
 import { statementOfList } from '../../../src/replica/attesting/signatures.ts'
-import type { AttestingKey } from '../../../src/replica/ports.ts'
+import type { AttestingKey, StoredAttesters } from '../../../src/replica/ports.ts'
 import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import { nativeSchemes, createSignedVerifier } from '../../../src/replica/signature-schemes.ts'
 import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
@@ -48,7 +48,7 @@ export class AttestingWorld {
   readonly scheduler = new Scheduler()
   /** Everybody who can be reached. Tests put Byzantine peers here. */
   readonly answering = new Map<number, Answering>()
-  readonly disks = new Map<number, BindingsAndLists>()
+  readonly disks = new Map<number, StoredAttesters>()
   readonly asked: { from: number; to: number; name: string; atMs: number }[] = []
   readonly reports: string[] = []
   readonly warnings: string[] = []

@@ -14,7 +14,7 @@ test('lists come back from the file; one that is damaged or of another chain cou
   const open = () => openAttesterFile(path, hash, { warn: () => void warnings++ })
   const card = { validator: 1, address: new Uint8Array(20).fill(1), card: new Uint8Array(64).fill(2) }
   const list = { height: 1, threshold: 1, attesters: [{ ...card, power: 1 }], attestations: [] }
-  const kept = { cards: [card], lists: Array(20).fill(list) }
+  const kept = { cards: [card], lists: Array(20).fill(list), signed: [list] }
   await (await open()).save(kept)
   assert.deepEqual([(await open()).known, warnings], [kept, 0])
   const text = readFileSync(path, 'utf8')

@@ -27,14 +27,11 @@ interface Attesting {
 }
 
 export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<string[]> {
-  const { set, genesis, status, client } = own
+  const { set, genesis } = own
   if (file.request.validators.every(({ power }, index) => power === set.validators[index]?.power)) return []
   const change = { before: set, after: file.request, faultModel: genesis.faultModel }
-  const peers = (await client.peers().catch(ignoreRefusal)) ?? []
-  const nodes = [...peers, status]
-  // Any other node has nobody to ask, and the client would retry until its deadline.
-  const mayHaveLists = status.attests === true || peers.some(({ validator }) => validator !== null)
-  const kept = mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
+  const nodes = await nodesAround(own)
+  const kept = await keptLists(own, nodes)
   return [
     ...(await deniedKeyWarnings(file, own)),
     ...rotationNotes(set.validators, file.request.validators),
@@ -43,6 +40,21 @@ export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<s
     ...attesterWarnings(change, { kept, nodes }),
     ...sealedWarnings(change),
   ]
+}
+
+/** The operator's node, after its peers. */
+export async function nodesAround({ client, status }: OwnNode) {
+  return [...((await client.peers().catch(ignoreRefusal)) ?? []), status]
+}
+
+export async function keptLists(
+  { client, status }: OwnNode,
+  nodes: readonly { readonly validator: number | null }[],
+): Promise<Attesting['kept']> {
+  // Any other node has nobody to ask, and the client would retry until its deadline.
+  const mayHaveLists =
+    status.attests === true || nodes.some((node) => node !== status && node.validator !== null)
+  return mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
 }
 
 /** A signature cannot be taken back, so an operator must know that it would undo a denial. */
@@ -96,18 +108,29 @@ export function haltWarnings({ before, after, faultModel }: Change): string[] {
   return [`Warning: after this change, the chain halts while ${namesOf(needed, ' or ')} is offline.`]
 }
 
+/** Returns a function that says whether a validator attests; undefined if the node cannot see that. */
+function attestingIn(present: Change['before'], { kept, nodes }: Attesting) {
+  return ({ peerId }: Validator, index: ValidatorIndex): boolean | undefined => {
+    const bindingCount = kept?.cards.filter(({ validator }) => validator === index).length
+    // Two bindings cancel each other (EA2), and one outlasts the option.
+    if (bindingCount === 2) return false
+    const isBound = kept !== undefined && present.validators[index]?.power ? bindingCount === 1 : undefined
+    return nodes.find((node) => node.peerId === peerId)?.attests ?? isBound
+  }
+}
+
+/** Whether enough of the present validators attest to sign a list. */
+export function attestsAsQuorum({ set, genesis }: OwnNode, attesting: Attesting): boolean {
+  const { quorum } = setThresholdsOf(set, genesis.faultModel)
+  return sumOf(set.validators.filter(attestingIn(set, attesting))) >= quorum
+}
+
 /** Warns if the loss of one validator would leave the new attester list below its threshold. */
 export function attesterWarnings(
   { before, after, faultModel }: Change,
   { kept, nodes }: Attesting,
 ): string[] {
-  const attests = ({ peerId }: Validator, index: ValidatorIndex): boolean | undefined => {
-    const bindingCount = kept?.cards.filter(({ validator }) => validator === index).length
-    // Two bindings cancel each other (EA2), and one outlasts the option.
-    if (bindingCount === 2) return false
-    const isBound = kept !== undefined && before.validators[index]?.power ? bindingCount === 1 : undefined
-    return nodes.find((node) => node.peerId === peerId)?.attests ?? isBound
-  }
+  const attests = attestingIn(before, { kept, nodes })
   const thresholdOf = (set: Change['after']) => setThresholdsOf(set, faultModel).quorum
   const mayHaveContracts =
     (kept?.changes.length ?? 0) > 0 || sumOf(before.validators.filter(attests)) >= thresholdOf(before)

@@ -17,6 +17,7 @@ import { useTokenOfHome } from '../../home-node.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { reportUnready } from '../../unready-notes.ts'
+import { waitForAttesters } from './incoming-attesters.ts'
 import { askOwnNode, type OwnNode, requirePossible } from './own-node.ts'
 import { reviewChange } from './review.ts'
 
@@ -64,6 +65,7 @@ export async function deliver(delivery: Delivery): Promise<number> {
   const endNotes = reportUnready([own.address], terminal)
   try {
     await waitForIncoming(delivery, collected.change)
+    await waitForAttesters(delivery)
     if (!delivery.isReviewed) await reviewChange(file, own, terminal)
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)

@@ -61,3 +61,15 @@ test('an outgoing validator that attests runs on until the new validators keep t
   assert.equal(view?.mayStop, false)
   assert.match(view?.reason ?? '', /keep it running until .* Ethereum .*not attesting: anna/)
 })
+
+test('an outgoing validator runs on while sealed messages may need its key', () => {
+  for (const [unopened, reason] of [
+    [{ searchedPercent: 40 }, /searched for sealed messages \(40% done\)/],
+    [{ count: 2, lastDeadline: 0, isPartial: false }, /\(2 unopened, last deadline 1970-01-01T/],
+    [{ count: 2, lastDeadline: 2 ** 53, isPartial: true }, /\(2 or more unopened, last deadline never/],
+  ] as const) {
+    const view = membership({ isValidator: false, leaving, unopened }, { power: 0, leftAt: 9 })
+    assert.equal(view?.mayStop, false)
+    assert.match(view?.reason ?? '', reason)
+  }
+})

@@ -151,6 +151,45 @@ test('EA8: an outgoing validator stays until more than f of the new validators k
   assert.equal(world.node(0).lists.handover, undefined)
 })
 
+test('EA8: a retired key signs the next list, and is needed until others keep that', async () => {
+  const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
+  const { votingKey } = there(world.chain.builder.genesis.validators[3])
+  world.stop(2, 3)
+  await world.change([1, 1, 1, 0, 1])
+  await world.start([4], { retiredKeys: [{ votingKey, attestingKey: world.keyOf(3) }] })
+  await world.pass(90_000)
+  assert.deepEqual([lastSigners(world, 0), world.node(4).lists.handoverOf(votingKey)], ['0134', undefined])
+})
+
+test('EA8: an outgoing validator waits although it has stopped attesting', async () => {
+  const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
+  world.stop(2, 3)
+  await world.change([1, 1, 1, 0, 1])
+  await world.start([3], { attestingKey: undefined })
+  await world.start([4])
+  await world.pass()
+  assert.equal(world.node(3).lists.handover?.isOff, true)
+  await world.start([2])
+  await world.pass(180_000)
+  assert.equal(world.node(3).lists.handover, undefined)
+})
+
+test('EA8: a list that was signed but not stored is awaited too, even after a restart', async () => {
+  const world = await AttestingWorld.create([1, 1, 1, 1, 0])
+  await world.start([0])
+  const cards = [0, 1, 2, 3].map((at) => world.keyOf(at))
+  assert.equal((await signatureOf(world, 0, { cards })).length, 1)
+  world.stop(0)
+  await world.change([0, 1, 1, 1, 1])
+  await world.start([0])
+  await world.pass()
+  assert.deepEqual(world.keptBy(0), [])
+  assert.notEqual(world.node(0).lists.handover, undefined)
+  await world.start([1, 2, 3, 4])
+  await world.pass(180_000)
+  assert.equal(world.node(0).lists.handover, undefined)
+})
+
 test("EA8: a validator that claims another's address in a signed list does not take its place", async (t) => {
   const world = await AttestingWorld.create([1, 1, 1, 1, 0])
   const cards = [...[0, 1, 2].map((at) => world.keyOf(at)), ...world.twoCardsOf(3)]

@@ -1,0 +1,95 @@
+// A key is kept while anything needs it: through the addition of a validator, a rotation and a restore.
+import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { waitForAttesters } from '../../src/cli/commands/validators/incoming-attesters.ts'
+import { askOwnNode, readRequest } from '../../src/cli/commands/validators/own-node.ts'
+import type { Terminal } from '../../src/cli/terminal.ts'
+import { homePaths } from '../../src/home/home.ts'
+import type { RunningNode } from '../../src/node/node.ts'
+import { hashesIn, succeeds } from '../support/backups.ts'
+import { statusOf } from '../support/chains.ts'
+import { startLocalNode } from '../support/local-network.ts'
+import { diseq, Operators } from '../support/operators.ts'
+import { type NodeProcess, TestNetwork } from '../support/processes.ts'
+import { waitFor } from '../support/wait.ts'
+
+test('keys that contracts and sealed messages need', async (t) => {
+  const network = await TestNetwork.make(t, { powers: [1], config: { attest: 'on', trieThread: 'never' } })
+  const [anna, operators] = [network.node(0), new Operators(t)]
+  const ben = await network.addFollower(anna)
+  const running = new Map<NodeProcess, RunningNode>()
+  const start = async (node: NodeProcess, flags = {}) => {
+    running.set(node, await startLocalNode(t, node.home, flags))
+    await waitFor(`${node.name} is ready`, async () => (await statusOf(node)).isReady)
+  }
+  await start(anna)
+  await start(ben, { attest: 'off' })
+  const opensAt = new Date(Date.now() + 15_000).toISOString()
+  const auction = ['--genesis', homePaths(anna.home).genesis, '--namespace', 'lot', '--opens-at', opensAt]
+  await succeeds('send', ...auction, '--wait', '--node', anna.url, '135')
+
+  await t.test('a validator is added only once it attests, but a removal is not refused', async () => {
+    const notes: string[] = []
+    const waitOn = async (request: string, without: string[] = []) => {
+      const terminal = { note: (line) => void notes.push(line) } as Terminal
+      await waitForAttesters(
+        { file: readRequest(request), own: await askOwnNode(anna.url), without, terminal },
+        1,
+      )
+    }
+    const adding = ['--add', `${await operators.recordOf(ben)}=3`]
+    await waitOn(await operators.propose(anna, ...adding, '--remove', anna.name))
+    assert.match(notes.splice(0).join(), /Waiting for "attest: on".*Warning: submitting although node1/)
+    const request = await operators.propose(anna, ...adding)
+    await assert.rejects(waitOn(request), /node1 does not attest/)
+    await waitOn(request, [ben.name])
+
+    const ready = await diseq(['validators', 'ready', request, '--home', ben.home, '--node', ben.url])
+    const files = [...(await operators.sign(request, [anna])), operators.file('ready.json', ready.out)]
+    const submitting = operators.submit(request, files, anna)
+    await network.finalize('meanwhile', anna)
+    await running.get(ben)?.stop()
+    await start(ben)
+    const { code, err } = await submitting
+    assert.equal(code, 0, err)
+    assert.match(err, /Waiting for "attest: on" at the node of node1/)
+  })
+
+  await t.test('a rotated key opens its messages, is backed up, and may then be deleted', async () => {
+    const record = await diseq(['keys', '--rotate', '--name', anna.name, '--home', anna.home])
+    const request = await operators.propose(
+      ben,
+      '--add',
+      operators.file('next.json', record.out),
+      '--remove',
+      anna.name,
+    )
+    const approvals = await operators.sign(request, [ben])
+    await running.get(anna)?.stop()
+    await succeeds('keys', '--rotate', '--finish', '--home', anna.home)
+    await start(anna, { bootstrap: ben.p2pAddress })
+    const says = (reason: RegExp) =>
+      waitFor(`the status says ${reason}`, async () =>
+        reason.test(await succeeds('status', '--node', anna.url)),
+      )
+    await says(/retired key +before-\w+: keep it until the change request/)
+    const { code, err } = await operators.submit(request, approvals, anna)
+    assert.equal(code, 0, err)
+    await says(/keep it until the messages that were sealed for it are opened \(1 unopened/)
+
+    const [backup, restored] = [operators.path('backup'), operators.path('restored')]
+    const retiredIn = (home: string) => join(homePaths(home).keys, 'retired')
+    await succeeds('backup', backup, '--home', anna.home)
+    await succeeds('restore', backup, '--home', restored)
+    const seeds = Object.entries(hashesIn(retiredIn(anna.home))).filter(([name]) => name.endsWith('.seed'))
+    assert.deepEqual(hashesIn(retiredIn(restored)), Object.fromEntries(seeds))
+
+    assert.match(await succeeds('open', ...auction, '--from', '1', '--node', anna.url), /135/)
+    await says(/retired key +before-\w+: can be deleted/)
+    rmSync(retiredIn(anna.home), { recursive: true })
+    assert.equal((await statusOf(anna)).retiredKeys, undefined)
+    await succeeds('backup', backup, '--home', anna.home)
+  })
+})
