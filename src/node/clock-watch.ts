@@ -2,7 +2,8 @@
 // listings, one per validator and height) and with the latest block time. Because of network delay, one commitment only
 // gives an upper bound on how far the local clock is ahead; the minimum over several heights is a good estimate. On an
 // overloaded node or link, all recent samples are late. So the local clock is reported as ahead only if the older
-// commitments and heartbeats agree.
+// commitments and heartbeats agree. A validator may have set its clock back, so the local one is reported as behind only
+// if that validator's latest timestamp agrees.
 import type { WarningView } from '../api/index.ts'
 import type { Height, PoolCommitment, TimeMs, ValidatorIndex } from '../types/index.ts'
 
@@ -34,6 +35,8 @@ export class ClockWatch {
   /** Per validator, the minimum over all samples of `offset - driftMax * arrival time`. Adding `driftMax * now` gives
    *  an upper bound on the current offset. */
   readonly #best = new Map<ValidatorIndex, number>()
+  /** Per validator, the offset of its latest commitment or heartbeat. */
+  readonly #latest = new Map<ValidatorIndex, number>()
   readonly #selfOf: () => ValidatorIndex | undefined
 
   /** @param selfOf returns this node's validator index, so that its own commitments are ignored. */
@@ -49,13 +52,14 @@ export class ClockWatch {
     const samples = this.#samples.get(validator) ?? []
     // A retransmitted commitment would overstate the offset.
     if (samples.some((sample) => sample.height === height)) return
+    this.#latest.set(validator, offsetMs)
     this.#samples.set(validator, [...samples, { height, offsetMs }].slice(-samplesMax))
   }
 
   /** Call with each verified heartbeat on its arrival. While the chain is idle and no commitments arrive, a heartbeat
-   *  can still show that the local clock is not ahead. */
+   *  can still show that the local clock is right. */
   onHeartbeat({ validator, time }: { readonly validator: ValidatorIndex; readonly time: TimeMs }): void {
-    this.#noteTime(validator, time)
+    this.#latest.set(validator, this.#noteTime(validator, time))
   }
 
   /** Records a validator's timestamp, and returns its offset (`Sample.offsetMs`). */
@@ -75,6 +79,7 @@ export class ClockWatch {
       .filter(([, samples]) => samples.length >= samplesMin)
       .map(([validator, samples]) => {
         const recent = own + Math.min(...samples.map(({ offsetMs }) => offsetMs))
+        if (recent < 0) return Math.min(0, Math.max(recent, own + (this.#latest.get(validator) ?? 0)))
         const atMost = own + (this.#best.get(validator) ?? 0) + driftMax * monotonicMs
         // An old sample can lower the estimate only to 0. It cannot show that the local clock is behind, because the
         // sample's validator may have corrected its own clock since.

@@ -22,6 +22,7 @@ import { PageFiles } from './pages/page-files.ts'
 import { NumberFile } from './signing/number-file.ts'
 import { firstListKey } from './values/references.ts'
 import { type ReferenceStore, ValueFiles } from './values/value-files.ts'
+import { syncDirectory } from './whole-file.ts'
 import { WriteGuard } from './write-guard.ts'
 
 /** Up to this many keys, reading on the main thread (6 µs each) is cheaper than using the thread pool: waking a thread
@@ -196,6 +197,7 @@ export class LevelStore implements KeyValueStore {
         else batch.del(operation.key)
       }
       await batch.write({ sync })
+      if (sync && syncLeavesDriveCache()) await syncDirectory(this.#directory)
     })().catch((error: unknown) => {
       throw this.#guard.fail(writeFailure(error))
     })
@@ -218,9 +220,12 @@ export class LevelStore implements KeyValueStore {
         this.#guard.assertWhole()
         // An error of `make` is that of a read, and nothing has been written.
         const operations = [...this.#copies.doubled(make(), true)]
-        await this.#database.batch(operations, { sync: true }).catch((error: unknown) => {
+        try {
+          await this.#database.batch(operations, { sync: true })
+          if (syncLeavesDriveCache()) await syncDirectory(this.#directory)
+        } catch (error) {
           throw this.#guard.fail(writeFailure(error))
-        })
+        }
       } finally {
         this.#waitingCount -= 1
       }
@@ -369,6 +374,12 @@ export class LevelStore implements KeyValueStore {
   #assertOpen(): void {
     if (this.#database.status !== 'open') throw new StorageError('closed', 'the store is closed')
   }
+}
+
+/** On macOS, LevelDB 1.20 syncs with `fsync`, which only hands the data to the drive. Node's own sync is `F_FULLFSYNC`
+ *  there, which flushes the drive's whole cache, so one of any file on that drive makes LevelDB's writes durable too. */
+function syncLeavesDriveCache(): boolean {
+  return process.platform === 'darwin'
 }
 
 /** Level returns Buffers, whose `slice` and `toString` differ from those of a `Uint8Array`. */

@@ -21,6 +21,7 @@ export interface SigningSources {
     | 'synchrony'
     | 'recovery'
     | 'lacksOwnBatches'
+    | 'hasSavedBlock'
     | 'firstHeightOf'
     | 'forkHeightOf'
   >
@@ -131,16 +132,21 @@ function firstHeightAdviceOf({ replica, presence, signing }: SigningSources, sel
  *  block, so a vote at height h proves that h - 1 is final. If the validator forms a quorum by itself, its vote for a
  *  block also decides h, because no other block can become final there. */
 function finalByRecord(
-  { sets }: SigningSources['replica'],
+  replica: SigningSources['replica'],
   signing: NonNullable<SigningSources['signing']>,
   validator: ValidatorIndex,
 ): Height {
   const voted = votedHeightOf(signing)
   // `earlier` leaves out the votes that the running consensus core has cast. Their block may still be on its way to the
-  // disk, and would be reported as missing.
+  // disk, and would be reported as missing. So would a block that a crash has interrupted, and that the core is completing.
   const hasChosen = signing
     .earlier(voted)
-    .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
+    .some(
+      ({ subject }) =>
+        (subject.kind === 'notarize' || subject.kind === 'finalize') &&
+        !replica.hasSavedBlock(subject.blockId),
+    )
+  const { sets } = replica
   return hasChosen && areQuorum([sets.next, sets.newest], [validator]) ? voted : voted - 1
 }
 

@@ -129,9 +129,14 @@ test('one timely heartbeat clears a node that was starved from its start, but no
   }
 })
 
-test('a validator that has corrected its clock leaves no warning behind', () => {
-  const { watch, hear } = aMachine(0)
-  hear(1, { theirAheadMs: 60_000 })
-  for (let height = 2; height < 10; height++) hear(height)
-  assert.equal(watch.problem(0), undefined)
+test('a validator that has corrected its clock leaves no warning behind, with or without another block', () => {
+  for (const isIdle of [false, true]) {
+    const { watch, hear, machine } = aMachine(0)
+    for (const height of [1, 2, 3]) hear(height, { theirAheadMs: 3_600_000 })
+    hear(1, { delayMs: 3_600_000, theirAheadMs: 3_600_000 })
+    assert.equal(watch.problem(0)?.code, 'clock-behind', 'a retransmission corrects nothing')
+    if (isIdle) watch.onHeartbeat({ validator: 1, time: startMs + machine.trueMs })
+    else hear(4)
+    assert.equal(watch.problem(0), undefined)
+  }
 })

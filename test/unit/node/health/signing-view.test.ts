@@ -33,6 +33,7 @@ function sources(
       bestKnownHeight: height + behind,
       firstHeightOf: (validator: number) => (waiting.includes(validator) ? 12 : undefined),
       forkHeightOf: () => undefined,
+      hasSavedBlock: (id: string) => id === 'saved',
       head: { state: { height, convicted: new Set(convicted) } },
       sets: { newest: setOf([1, 1, 1, 1]), next: setOf([1, 1, 1, 1, 0]) },
     },
@@ -243,8 +244,8 @@ test('a validator names those whom it waits for, and the command where only its 
 })
 
 test('a validator says that blocks which it signed are nowhere to be had', () => {
-  const codeOf = (powers: number[], kind: string, height: number, behind = 0) => {
-    const entries = () => [{ subject: { kind, height } }]
+  const codeOf = (powers: number[], kind: string, height: number, behind = 0, blockId = 'lost') => {
+    const entries = () => [{ subject: { kind, height, blockId } }]
     const given = sources({
       behind,
       validator: 0,
@@ -257,6 +258,8 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
   assert.equal(codeOf([1], 'proposal', 10), 'signing')
   assert.equal(codeOf([1], 'notarize', 10), 'blocks-missing')
   assert.equal(codeOf([1], 'finalize', 10), 'blocks-missing')
+  assert.equal(codeOf([1], 'finalize', 10, 0, 'saved'), 'signing')
+  assert.equal(codeOf([1], 'finalize', 11, 0, 'saved'), 'blocks-missing')
   assert.equal(codeOf([1, 1, 1], 'finalize', 10), 'signing')
   assert.equal(codeOf([1, 1, 1], 'pool-commitment', 11), 'signing')
   assert.equal(codeOf([1, 1, 1], 'notarize', 11), 'blocks-missing')
