@@ -5,6 +5,7 @@ import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
 import { currentRestriction, isRestricted } from '../storage/identity.ts'
+import { lowPortRefusal } from '../util/errors.ts'
 
 /** Incorrect usage: exit code 2. */
 export class UsageError extends Error {}
@@ -69,6 +70,8 @@ export function lineOf(error: unknown): string {
   const taken = /EADDRINUSE[^\n]*?(\S+:\d+)$/m.exec(message ?? '')
   if (taken !== null)
     return `${taken[1]}: address already in use; choose another port, or stop the program that is using it`
+  const denied = /^listen EACCES[^\n]*?(\S+:\d+)$/m.exec(message ?? '')
+  if (denied !== null) return `${denied[1]}: ${lowPortRefusal}`
   if (code !== undefined && syscall !== undefined) return systemLine({ code, syscall, path, message })
   // LevelDB reports the system error only as text.
   if (

@@ -1,20 +1,11 @@
 // Applies home/root-access.ts to every command.
 import { statSync } from 'node:fs'
 import type { ModuleHooks } from 'node:module'
-import { Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { type BaseIdentity, quietly, restrictRoot } from '../home/root-access.ts'
-import { plainValue, withHomeFolder } from '../home/text.ts'
-import {
-  as,
-  asIdentity,
-  currentIdentity,
-  currentRestriction,
-  type Identity,
-  type IsMounted,
-  reachable,
-} from '../storage/identity.ts'
+import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
+import { asIdentity, currentRestriction, dropRoot, type IsMounted, reachable } from '../storage/identity.ts'
 import { folder, hasDefaultNode } from './command.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -26,8 +17,8 @@ const baseIdentities: Readonly<Record<string, BaseIdentity>> = {
   validators: 'owner',
 }
 
-/** Ports below this one need root. */
-const firstFreePort = 1024
+/** These take input from the network, so they must have no way back to root. */
+const servers = ['start', 'signer']
 
 /** Call before a command, and call the result after it. */
 export async function restrictRootFor(command: Command, terminal: Terminal): Promise<() => void> {
@@ -55,10 +46,13 @@ export async function restrictRootFor(command: Command, terminal: Terminal): Pro
   const hooks = canReadProgram() ? undefined : await asIdentity(root, () => loadLateModules(group))
   if (command.getOptionValue('home') === home)
     command.setOptionValueWithSource('home', reachable(home), command.getOptionValueSource('home'))
-  const releasePorts = bindPrivilegedPortsAs(root)
+  if (servers.includes(group) && terminal.ownsProcess) {
+    // Only root may be able to read it, and a node needs it again whenever it reopens its home.
+    if (DISEQ_PASSPHRASE_FILE) quietly(() => holdFile(withHomeFolder(DISEQ_PASSPHRASE_FILE)))
+    dropRoot()
+  }
   return () => {
     hooks?.deregister()
-    releasePorts()
     release()
   }
 }
@@ -79,7 +73,7 @@ async function loadLateModules(group: string): Promise<ModuleHooks> {
     import('../check/inspect.ts'),
     import('../node/accounts/stored-access.ts'),
   ])
-  if (group === 'start' || group === 'signer') await (await import('../node/preload.ts')).preloadServers()
+  if (servers.includes(group)) await (await import('../node/preload.ts')).preloadServers()
   // Bun lacks this export, so a static import would stop every command there.
   const { registerHooks } = await import('node:module')
   // Node.js looks for the file of an import even if it has loaded that module already.
@@ -89,21 +83,6 @@ async function loadLateModules(group: string): Promise<ModuleHooks> {
         ? { url: new URL(specifier, context.parentURL).href, shortCircuit: true }
         : next(specifier, context),
   })
-}
-
-/** Makes only the system call that binds such a port as root. Node.js makes it after an asynchronous lookup, in a method
- *  that it keeps for such wrappers. @returns the function that undoes this. */
-function bindPrivilegedPortsAs(root: Identity): () => void {
-  const prototype = Server.prototype as unknown as { _listen2: (...args: unknown[]) => void }
-  const listen = prototype._listen2
-  prototype._listen2 = function (this: Server, ...args) {
-    const [, port] = args
-    const isPrivileged = typeof port === 'number' && port > 0 && port < firstFreePort
-    as(isPrivileged ? root : currentIdentity(), () => listen.apply(this, args))
-  }
-  return () => {
-    prototype._listen2 = listen
-  }
 }
 
 /** The values that a command's help shows as paths. Any other, such as an account's name, gives no rights to a file. */

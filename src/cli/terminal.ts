@@ -24,6 +24,8 @@ export interface Terminal {
   /** Standard input. */
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
+  /** Whether the process ends with the command, which may therefore change its user for good. */
+  readonly ownsProcess?: boolean
   /** Installs signal handlers, so that Ctrl-C and SIGTERM no longer terminate the process. `signal` resolves with the
    *  name of the first signal, or when the launching process exits. `forced` resolves when a second signal arrives
    *  well after the first. */
@@ -93,6 +95,7 @@ export function processTerminal(): Terminal {
   if (isKept) process.on('SIGHUP', () => undefined)
   return {
     env: process.env,
+    ownsProcess: true,
     columns: process.stdout.columns,
     input() {
       // Node would read a directory as empty input.

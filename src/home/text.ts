@@ -38,10 +38,17 @@ export function isThere(path: string): boolean {
  *  path to errors, because the OS error for a directory omits it. */
 export function readFile(path: string): Buffer {
   try {
-    return withRightsToRead(path, readOrRecall)
+    return heldContents.get(path) ?? withRightsToRead(path, readOrRecall)
   } catch (error) {
     throw Object.assign(error as NodeJS.ErrnoException, { path })
   }
+}
+
+const heldContents = new Map<string, Buffer>()
+
+/** Reads a file now for every later `readFile`, because the process is about to lose the right to. */
+export function holdFile(path: string): void {
+  heldContents.set(path, readFile(path))
 }
 
 /** By path and inode. A pipe, as from `<(command)`, gives its bytes only once, and a command may read a file twice. */

@@ -34,6 +34,7 @@ interface Restriction {
 
 /** A process has one identity, so it has at most one restriction. */
 let restriction: Restriction | undefined
+let hasDroppedRoot = false
 const pathsByAlias = new Map<string, string>()
 
 export function currentRestriction(): Restriction | undefined {
@@ -147,8 +148,21 @@ export function as<T>(identity: Identity, action: () => T): T {
   }
 }
 
+/** Becomes the home's owner for good, with its real, effective and saved ids. The aliases stay valid. */
+export function dropRoot(): void {
+  if (restriction === undefined) return
+  const { owner } = restriction
+  become(restriction.root)
+  process.setgroups?.(owner.groups)
+  process.setgid?.(owner.gid)
+  process.setuid?.(owner.uid)
+  restriction = { ...restriction, root: owner, rootPaths: [], chosenPaths: [], isMounted: undefined }
+  hasDroppedRoot = true
+}
+
 /** Only root may change its groups, so the user changes last. */
 export function become({ uid, gid, groups }: Identity): void {
+  if (hasDroppedRoot) return
   process.seteuid?.(0)
   process.setgroups?.(groups)
   process.setegid?.(gid)

@@ -19,3 +19,6 @@ export function toError(error: unknown): Error {
 
 /** A request to a peer got no usable reply. Transports reject with nothing else, so any other error is a local one. */
 export class RequestFailed extends Error {}
+
+export const lowPortRefusal =
+  'permission denied; choose a port above 1023, or see "Ports below 1024" in docs/run/service.md'

@@ -7,7 +7,7 @@ import type { Listener } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { names } from '../../dns/index.ts'
-import { errorCode, errorMessage } from '../../util/errors.ts'
+import { errorCode, errorMessage, lowPortRefusal } from '../../util/errors.ts'
 import { NetworkError } from '../errors.ts'
 
 type CreateTcp = ReturnType<typeof tcp>
@@ -119,7 +119,7 @@ function reasonOf(error: unknown): string {
     case 'EADDRINUSE':
       return 'address already in use; choose another port, or stop the program that is using it'
     case 'EACCES':
-      return 'permission denied; choose a port above 1023'
+      return lowPortRefusal
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
       return 'address not available on this machine; use a local one, or /ip4/0.0.0.0 for all'

@@ -1,7 +1,7 @@
 // The remote signer process. It opens a home's keys and signing record, and serves the validator's nodes on a Unix
 // socket and optionally over TLS.
 import { hkdfSync } from 'node:crypto'
-import { lchownSync, lstatSync, rmSync } from 'node:fs'
+import { lstatSync, rmSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { encodeDelegationBody } from '../../codec/index.ts'
@@ -21,7 +21,7 @@ import { formatSignerAddress, socketPathBytesMax } from '../../home/signer-addre
 import type { Log } from '../../replica/ports.ts'
 import { SignerServer, serveTls, createTlsIdentity } from '../../signer/index.ts'
 import { giveBack, lockRecord, NodeRecordFile, type RecordFile, SigningRecord } from '../../storage/index.ts'
-import { currentIdentity, currentRestriction, withRightsFor } from '../../storage/identity.ts'
+import { reachable } from '../../storage/identity.ts'
 import { exists } from '../../storage/whole-file.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
 import { toError } from '../../util/errors.ts'
@@ -176,12 +176,12 @@ async function assertFree(path: string, home: string): Promise<void> {
   const problem =
     sizeBytes > socketPathBytesMax
       ? `a socket path is limited to ${socketPathBytesMax} bytes, but this one has ${sizeBytes}`
-      : withRightsFor(path, (own) => exists(dirname(own)))
+      : exists(dirname(reachable(path)))
         ? undefined
         : 'the directory does not exist'
   if (problem !== undefined)
     throw new HomeError('wrong-config', `${path}: ${problem}; choose another --socket`)
-  const there = withRightsFor(path, (own) => lstatSync(own, { throwIfNoEntry: false }))
+  const there = lstatSync(reachable(path), { throwIfNoEntry: false })
   if (there !== undefined && !there.isSocket())
     throw new HomeError(
       'wrong-config',
@@ -193,14 +193,11 @@ async function assertFree(path: string, home: string): Promise<void> {
 
 /** Listens on a socket accessible only to this user, replacing any stale socket left by a killed signer. */
 async function listenLocally(path: string): Promise<Server> {
-  withRightsFor(path, (own) => rmSync(own, { force: true }))
+  rmSync(reachable(path), { force: true })
   const server = createServer()
   const mask = process.umask(0o177)
   try {
-    await withRightsFor(path, (own) => listening(server, { path: own }))
-    // A node that root starts in the same user's home connects as that user.
-    const { uid, gid } = currentIdentity()
-    if (currentRestriction() !== undefined) withRightsFor(path, (own) => lchownSync(own, uid, gid))
+    await listening(server, { path: reachable(path) })
   } catch (error) {
     throw Object.assign(
       new HomeError('wrong-config', `${path}: ${(error as Error).message}; choose another --socket`),
@@ -216,7 +213,7 @@ async function listenLocally(path: string): Promise<Server> {
 
 function isAnswered(path: string): Promise<boolean> {
   return new Promise((resolve) => {
-    const probe = withRightsFor(path, (own) => connect(own))
+    const probe = connect(reachable(path))
     const end = (isThere: boolean) => {
       probe.destroy()
       resolve(isThere)

@@ -1,9 +1,19 @@
 // Root starts a node and a signer in the home of another user.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { sealKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { root } from '../../support/manual/steps.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -20,15 +30,27 @@ const canIsolate = () => {
 const skip = (process.geteuid?.() !== 0 || !canIsolate()) && 'needs root'
 const uid = 900
 
+/** Checks the real, effective, saved and file system ids, and the capabilities, of every thread. */
+function assertDropped(pid: number | undefined): void {
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    const status = readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8')
+    for (const line of [`Uid:(\\s${uid}){4}`, `Gid:(\\s${uid}){4}`, `Groups:\\s${uid} ?`, 'CapPrm:\\s0+'])
+      assert.match(status, new RegExp(`^${line}$`, 'm'))
+  }
+}
+
 /** @param isHidden whether only root can reach the home and the program, as below /root. */
 function aServer(t: TestContext, isHidden: boolean) {
   const folder = tempDir(t)
   makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 1 }, Date.now())
   const [home, ofRoot, program] = [join(folder, 'net/node0'), join(folder, 'root'), join(folder, 'program')]
-  execFileSync('chown', ['-R', `${uid}:${uid}`, home])
   for (const path of [folder, join(folder, 'net')]) chmodSync(path, isHidden ? 0o700 : 0o755)
   for (const path of [ofRoot, program]) mkdirSync(path, { mode: 0o700 })
-  const script = 'ip link set lo up; mount --bind "$0" "$1"; shift; exec "$@"'
+  sealKeys(home, 'a passphrase')
+  execFileSync('chown', ['-R', `${uid}:${uid}`, home])
+  writeFileSync(join(ofRoot, 'passphrase'), 'a passphrase', { mode: 0o600 })
+  const script =
+    'ip link set lo up; mount --bind "$0" "$1"; export DISEQ_PASSPHRASE_FILE="$(dirname "$1")/root/passphrase"; shift; exec "$@"'
   const main = [process.execPath, join(program, 'dist/cli/main.js')]
   const start = (...args: string[]) =>
     spawn(t, 'unshare', [
@@ -50,12 +72,13 @@ function aServer(t: TestContext, isHidden: boolean) {
 for (const isHidden of [false, true]) {
   const where = isHidden ? 'that only root can reach' : 'that its owner can reach'
 
-  test(`a node in a home ${where} gets a privileged port, and follows no later symlink`, {
+  test(`a node in a home ${where} cannot become root again, and follows no later symlink`, {
     skip,
   }, async (t) => {
     const { home, ofRoot, start } = aServer(t, isHidden)
-    const node = start('start', '--http', '127.0.0.1:80', '--p2p', '/ip4/127.0.0.1/tcp/443')
-    await node.waitForOutput(/Running: HTTP at http:\/\/127.0.0.1:80, peers at \S+\/tcp\/443/)
+    const node = start('start', '--http', '127.0.0.1:8080')
+    await node.waitForOutput(/Running: HTTP at/)
+    assertDropped(node.process.pid)
     const inside = [
       '--net',
       '--target',
@@ -63,7 +86,7 @@ for (const isHidden of [false, true]) {
       process.execPath,
       join(root, 'dist/cli/main.js'),
     ]
-    const send = ['send', '--node', 'http://127.0.0.1', '--namespace', 'a', '--wait', 'hello']
+    const send = ['send', '--node', 'http://127.0.0.1:8080', '--namespace', 'a', '--wait', 'hello']
     assert.equal((await runProgram(t, 'nsenter', [...inside, ...send])).code, 0)
     assert.doesNotMatch(node.output, /libsodium/)
 
@@ -76,15 +99,29 @@ for (const isHidden of [false, true]) {
       assert.equal(statSync(join(home, name)).uid, uid, name)
   })
 
-  test(`a signer in a home ${where} listens in a directory of root's`, { skip }, async (t) => {
-    const { home, ofRoot, start } = aServer(t, isHidden)
-    const socket = join(ofRoot, 'signer.sock')
+  test(`a signer in a home ${where} cannot become root again`, { skip }, async (t) => {
+    const { home, start } = aServer(t, isHidden)
     // The second start replaces the first one's socket.
     for (const _ of [1, 2]) {
-      const signer = start('signer', '--socket', socket, '--listen', '127.0.0.1:70', '--node', '1'.repeat(64))
+      const signer = start('signer', '--listen', '127.0.0.1:7000', '--node', '1'.repeat(64))
       await signer.waitForOutput(/Running: listening for nodes at \S+signer.sock and /)
-      for (const path of [socket, join(home, 'signing-record.lock')]) assert.equal(statSync(path).uid, uid)
+      assertDropped(signer.process.pid)
+      for (const name of ['signer.sock', 'signing-record.lock'])
+        assert.equal(statSync(join(home, name)).uid, uid)
       assert.equal(await signer.stop(), 0)
     }
   })
 }
+
+test('a server that root starts says how to get a privileged port', { skip }, async (t) => {
+  const { start } = aServer(t, false)
+  for (const args of [
+    ['start', '--http', '127.0.0.1:80'],
+    ['start', '--p2p', '/ip4/127.0.0.1/tcp/443'],
+    ['signer', '--listen', '127.0.0.1:70', '--node', '1'.repeat(64)],
+  ]) {
+    const server = start(...args)
+    assert.notEqual(await server.ended, 0)
+    assert.match(server.output, /"Ports below 1024"/)
+  }
+})
