@@ -3,13 +3,17 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseTokenFile } from '../../client/core/token-file.ts'
+import { checkAccessSettings } from '../../home/access-checks.ts'
 import { lastBackupPath } from '../../home/backup/last-backup.ts'
 import { refuseHalfRestored } from '../../home/backup/unfinished-restore.ts'
+import { loadSettings } from '../../home/config.ts'
+import { restrictRoot } from '../../home/root-access.ts'
 import { isThere, plainValue, readTextFile } from '../../home/text.ts'
 import {
   describeStep,
   type Installed,
   layoutOf,
+  mountsFor,
   type Password,
   type Plan,
   planInstall,
@@ -25,6 +29,7 @@ import {
   systemOf,
   takeStep,
 } from '../../systemd/index.ts'
+import { errorCode } from '../../util/errors.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
 import { formatTime, shellWord } from '../format.ts'
@@ -170,9 +175,23 @@ async function install(options: InstallOptions, context: Context, system: System
     password: resticPasswordFile === undefined ? undefined : passwordIn(resticPasswordFile),
     monitorToken: prometheusToken === undefined ? undefined : tokenIn(prometheusToken),
   })
+  if (server.node === 'outdated') requireRestartable(system, home, server.variables)
   await carryOut(plan, options, context, system)
   if (!options.dryRun && !options.json)
     context.terminal.print(`Installed. Check the node with: diseq status --home ${shellWord(home)}`)
+}
+
+/** An upgrade must not stop a node whose access settings the new release refuses. @throws HomeError */
+function requireRestartable(system: System, home: string, env: Installed['variables']): void {
+  const release = restrictRoot(home, 'owner', [env.DISEQ_ACCOUNTS_FILE ?? ''], mountsFor(system, home))
+  try {
+    checkAccessSettings(home, loadSettings({ home, env }))
+  } catch (error) {
+    // The installation gives the node's user the files that it cannot read yet.
+    if (errorCode(error) !== 'EACCES') throw error
+  } finally {
+    release()
+  }
 }
 
 /** A server has one service, which must not move to another home by accident. @throws UsageError */

@@ -17,6 +17,7 @@ import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { contentsIn } from '../../../src/home/backup/contents.ts'
+import { isHalfRestored } from '../../../src/home/backup/unfinished-restore.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { randomKeys, writeKeys } from '../../../src/home/keys.ts'
 import { variablesIn } from '../../../src/systemd/environment-file.ts'
@@ -326,6 +327,12 @@ test("a restore lets the node's group read the accounts file in the settings, an
     '0:0 600',
   ])
   assert.deepEqual(await accessAfter('own.token', 'secret\n'), ['0:0 700', '0:0 600', '0:0 600'])
+})
+
+test('a home is refused from the download on, until its restore is complete', { skip }, async (t) => {
+  const states: boolean[] = []
+  const { home } = await aRepository(t).restore({}, latest, undefined, (each) => states.push(isHalfRestored(each)))
+  assert.deepEqual([states.at(-1), isHalfRestored(home), existsSync(homePaths(home).restoring)], [true, false, false])
 })
 
 test("a restore warns if config.yaml names another accounts file than the service's", { skip }, async (t) => {

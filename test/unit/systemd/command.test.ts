@@ -13,6 +13,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -114,6 +115,19 @@ test('a dry run prints the steps of the real one with their files, and changes n
   assert.match(planned, /^ {4}ProtectSystem=strict$/m)
   const done = await service('install', '--home', home, ...withBackups)
   assert.equal(done.replace(/\nInstalled\..*/, ''), planned.replace(/\n {4}.*/g, ''))
+})
+
+test('an upgrade leaves a node running whose access settings the new release would refuse', async (t) => {
+  const { home, state, service } = aServer(t)
+  await service('install', '--home', home)
+  utimesSync(join(home, 'node.pid'), 0, 0)
+  chmodSync(join(home, 'keys/voting.seed'), 0o644)
+  state.commands.length = 0
+  await assert.rejects(service('install'), /chmod 600/)
+  assert.equal(state.commands.includes('systemctl restart diseq.service'), false)
+  chmodSync(join(home, 'keys/voting.seed'), 0o600)
+  await service('install')
+  assert.equal(state.commands.includes('systemctl restart diseq.service'), true)
 })
 
 test('the backups of a node in a container remember their home, and never move to another', async (t) => {
