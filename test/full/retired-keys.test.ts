@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { waitForAttesters } from '../../src/cli/commands/validators/incoming-attesters.ts'
 import { askOwnNode, readRequest } from '../../src/cli/commands/validators/own-node.ts'
+import { runCli } from '../../src/cli/program.ts'
 import type { Terminal } from '../../src/cli/terminal.ts'
 import { homePaths } from '../../src/home/home.ts'
 import type { RunningNode } from '../../src/node/node.ts'
@@ -32,8 +33,9 @@ test('keys that contracts and sealed messages need', async (t) => {
 
   await t.test('a validator is added only once it attests, but a removal is not refused', async () => {
     const notes: string[] = []
+    const note = (line: string) => void notes.push(line)
+    const terminal = { env: {}, note, print: note, progress: note } as Terminal
     const waitOn = async (request: string, without: string[] = []) => {
-      const terminal = { note: (line) => void notes.push(line) } as Terminal
       await waitForAttesters(
         { file: readRequest(request), own: await askOwnNode(anna.url), without, terminal },
         1,
@@ -48,13 +50,15 @@ test('keys that contracts and sealed messages need', async (t) => {
 
     const ready = await diseq(['validators', 'ready', request, '--home', ben.home, '--node', ben.url])
     const files = [...(await operators.sign(request, [anna])), operators.file('ready.json', ready.out)]
-    const submitting = operators.submit(request, files, anna)
-    await network.finalize('meanwhile', anna)
+    notes.length = 0
+    const submitting = runCli(
+      ['validators', 'submit', request, ...files, '--home', anna.home, '--node', anna.url],
+      terminal,
+    )
+    await waitFor('it waits', () => /Waiting for "attest: on" at the node of node1/.test(notes.join()))
     await running.get(ben)?.stop()
     await start(ben)
-    const { code, err } = await submitting
-    assert.equal(code, 0, err)
-    assert.match(err, /Waiting for "attest: on" at the node of node1/)
+    assert.equal(await submitting, 0, notes.join())
   })
 
   await t.test('a rotated key opens its messages, is backed up, and may then be deleted', async () => {

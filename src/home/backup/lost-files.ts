@@ -21,6 +21,7 @@ interface Replacement {
 }
 
 export const keptRemedy = 'choose another directory, or delete this one if it is obsolete'
+const signerRemedy = ', or set the option "signer" to the remote signer that holds it now'
 const [nodeKey, votingKey, vrfKey] = ['keys/node.seed', 'keys/voting.seed', 'keys/vrf.seed']
 
 /** The draft must have the earlier backup's `config.yaml`, and each of its intact keys that was neither rotated nor moved to
@@ -52,11 +53,7 @@ export async function requireNoLostFiles(
   // A home that was set up anew has another node key. So has one after a rotation, which denies the old peer id.
   if (hasNewNodeKey && !denylist.includes(peerId)) throw otherKeys(`those of ${peerId}`)
   if (!isDrafted(votingKey) && signer !== undefined && !isSocketIn(home, signer)) return
-  requireDrafted(
-    votingKey,
-    'key file not found',
-    ', or set the option "signer" to the remote signer that holds it now',
-  )
+  requireDrafted(votingKey, 'key file not found', signerRemedy)
 
   const oldText = (name: string) => readTextFile(join(directory, name))
   const newText = (name: string) => readTextFile(join(draft, name))
@@ -78,20 +75,25 @@ export function requireValidatorKeys(
   { home, settings }: Omit<Replacement, 'directory'>,
   validators: readonly Validator[],
 ): void {
-  const peerId = isThere(join(draft, nodeKey)) ? peerIdOfHome(draft) : undefined
-  const own = validators.find((each) => each.peerId === peerId && each.power > 0)
   const { signer } = settings.config
-  if (own === undefined || (signer !== undefined && !isSocketIn(home, signer))) return
+  if (!isThere(join(draft, nodeKey)) || (signer !== undefined && !isSocketIn(home, signer))) return
+  const [voting, vrf] = [votingKey, vrfKey].map((name) =>
+    isThere(join(draft, name)) ? readTextFile(join(draft, name)) : undefined,
+  )
+  if (voting === undefined)
+    throw new HomeError(
+      'missing',
+      `${join(home, votingKey)}: key file not found; copy it back${signerRemedy}`,
+    )
+  const peerId = peerIdOfHome(draft)
+  const own = validators.find((each) => each.peerId === peerId && each.power > 0)
+  if (own === undefined) return
   const refusal = (name: string) =>
     new HomeError(
       'wrong-keys',
       `${join(home, name)}: missing, or not the key of this node's validator; copy it back from a backup`,
     )
-  const [voting, vrf] = [votingKey, vrfKey].map((name) =>
-    isThere(join(draft, name)) ? readTextFile(join(draft, name)) : undefined,
-  )
-  if (voting === undefined || (publicKeyOfText(home, voting) ?? own.votingKey) !== own.votingKey)
-    throw refusal(votingKey)
+  if ((publicKeyOfText(home, voting) ?? own.votingKey) !== own.votingKey) throw refusal(votingKey)
   if (!isEncrypted(voting) && !isEncrypted(vrf ?? '') && publicVotingKeysOf(draft).vrfKey !== own.vrfKey)
     throw refusal(vrfKey)
 }

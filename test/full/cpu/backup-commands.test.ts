@@ -535,6 +535,7 @@ describe('diseq restore', () => {
 
   it('gives every file to the former owner of the home', async (t) => {
     const { home, restored, save, restoring } = await aHome(t)
+    writeKeys(join(home, 'keys/retired', `before-${'0'.repeat(16)}`), randomKeys())
     if (process.geteuid?.() === 0) chownSync(home, 54_321, 54_321)
     await save('--database')
     await succeeds(...restoring)

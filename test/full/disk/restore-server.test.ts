@@ -331,8 +331,13 @@ test("a restore lets the node's group read the accounts file in the settings, an
 
 test('a home is refused from the download on, until its restore is complete', { skip }, async (t) => {
   const states: boolean[] = []
-  const { home } = await aRepository(t).restore({}, latest, undefined, (each) => states.push(isHalfRestored(each)))
-  assert.deepEqual([states.at(-1), isHalfRestored(home), existsSync(homePaths(home).restoring)], [true, false, false])
+  const { home } = await aRepository(t).restore({}, latest, undefined, (each) =>
+    states.push(isHalfRestored(each)),
+  )
+  assert.deepEqual(
+    [states.at(-1), isHalfRestored(home), existsSync(homePaths(home).restoring)],
+    [true, false, false],
+  )
 })
 
 test("a restore warns if config.yaml names another accounts file than the service's", { skip }, async (t) => {
