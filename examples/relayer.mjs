@@ -51,8 +51,6 @@ const statuses = await statusesOfNodes()
 const [{ finalHeight: lastHeight, eraBlocks, genesisHash }] = statuses
 // On a chain with eras any validator may prune, and then keeps little more than one era.
 const allowedLag = maxLag ?? (eraBlocks ? eraBlocks / 2 : Infinity)
-if (/^0x0{38}[0-9a-f]{20}$/.test(namespace))
-  console.error('Note: an inbox omits blobs above maxMessageBytes less 128 bytes (262,016 by default), and may omit others of the same blob.Submit.')
 
 const inbox = { abi: orderedInbox.abi, address: values.inbox ?? (await deploy()) }
 const chain = { abi: lightClient.abi, address: await read(inbox, 'chain') }

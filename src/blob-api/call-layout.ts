@@ -1,5 +1,5 @@
 // Decides which messages a `blob.Submit` becomes, before any is sent. Pieces are stored first and cannot be taken back,
-// so the atomic group that follows them, with one message per blob, must be known to fit in a batch.
+// so the atomic group that follows them, with one message per blob and a marker per split blob, must be known to fit in a batch.
 import { batchOverheadBytes, minMessageBytes } from '../codec/index.ts'
 import type { ProtocolLimits } from '../types/index.ts'
 import { type CutData, cutBlob, lastMessageBytes, lastNamespaceOf, splitBlob } from './cut-blobs.ts'
@@ -44,8 +44,8 @@ export function cutAll(blobs: readonly Blob[], limits: ProtocolLimits): Cut[] {
 /** Makes room for the last messages of large blobs by splitting as few small ones as possible.
  *  @throws RpcError if that is not enough. */
 export function fitGroup(cuts: readonly Cut[], { limits, hasEras, maySplit }: Room): Cut[] {
-  const overheadBytes = batchOverheadBytes + (hasEras ? lastHeightBytes * cuts.length : 0)
-  let sizeBytes = cuts.reduce((sum, cut) => sum + bytesInGroup(cut), overheadBytes)
+  const bytesInGroup = (cut: Cut) => encodedBytes(cut, hasEras)
+  let sizeBytes = cuts.reduce((sum, cut) => sum + bytesInGroup(cut), batchOverheadBytes)
   const fitted = [...cuts]
   for (const [at, cut] of [...cuts.entries()].sort(([, a], [, b]) => b.rest.length - a.rest.length)) {
     if (sizeBytes <= limits.maxBatchBytes) break
@@ -56,7 +56,8 @@ export function fitGroup(cuts: readonly Cut[], { limits, hasEras, maySplit }: Ro
     fitted[at] = split
     sizeBytes -= savedBytes
   }
-  if (sizeBytes > limits.maxBatchBytes) throw new RpcError(overSizeLimit)
+  const count = fitted.length + fitted.filter(isSplit).length
+  if (sizeBytes > limits.maxBatchBytes || count > limits.maxBatchMessages) throw new RpcError(overSizeLimit)
   return fitted
 }
 
@@ -76,11 +77,11 @@ export function stepsOf(cuts: readonly Cut[], { maxBatchBytes }: ProtocolLimits)
   return steps
 }
 
-/** The encoded size of a blob's message. Its namespace is ASCII, with a length of one byte. */
-function bytesInGroup(cut: Cut): number {
+/** The encoded size of a blob's messages in the group. Their namespaces are ASCII, with a length of one byte. */
+function encodedBytes(cut: Cut, hasEras: boolean): number {
   const { namespace, data } = cut.blob
-  const contentBytes = isSplit(cut)
-    ? lastNamespaceOf(namespace).length + lastMessageBytes(cut.pieces.length, cut.rest)
-    : namespace.length + data.length
-  return minMessageBytes + 1 + contentBytes
+  const emptyBytes = (name: string) => minMessageBytes + 1 + name.length + (hasEras ? lastHeightBytes : 0)
+  if (!isSplit(cut)) return emptyBytes(namespace) + data.length
+  const lastBytes = emptyBytes(lastNamespaceOf(namespace)) + lastMessageBytes(cut.pieces.length, cut.rest)
+  return lastBytes + emptyBytes(namespace)
 }

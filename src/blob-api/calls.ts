@@ -5,8 +5,13 @@ import type { Height } from '../types/index.ts'
 import type { Pace } from '../util/steps.ts'
 import type { Turns } from './turns.ts'
 
+/** The methods for blobs whose first parameter is the height of the block that they read. */
+export const blockReads = ['blob.Get', 'blob.GetAll', 'blob.GetProof', 'blob.Included']
+
 export interface Call extends Submitter {
   readonly method: string
+  /** The Authorization header, or the token of the query in that form. */
+  readonly authorization?: string | undefined
   readonly params: readonly unknown[]
   /** Aborts when the response is no longer awaited. */
   readonly signal: AbortSignal

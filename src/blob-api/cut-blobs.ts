@@ -1,6 +1,7 @@
 // Splits and reassembles blobs that are larger than a message. Most of the data is sent first as pieces, which are
 // messages in a companion namespace. Once they are final, a last message references their positions and carries the
 // remaining data; its position is the blob's. A block's blobs therefore depend only on that block and earlier ones.
+// An empty message follows it in the blob's own namespace, so that readers of that namespace alone see that a blob is there.
 //
 // To limit read amplification, the last message must carry data in proportion to what readers have to fetch. With a
 // per-block limit instead, an attacker could hide everyone's blobs with a few small messages.
@@ -15,7 +16,7 @@ import type { BlobPorts } from './ports.ts'
 /** The last message must carry at least 1/64 of the blob, */
 const leastPart = 64
 /** and at least this many bytes per piece. */
-const bytesForPiece = 1024
+export const bytesForPiece = 1024
 const maxPieces = 1_000
 /** Id, height, index. */
 const placeBytes = 32 + 8 + 4

@@ -54,3 +54,13 @@ export const noSampling =
 export function wrongParams(sentence: string): RpcError {
   return new RpcError(sentence, rpcCodes.params)
 }
+
+/** For a submission that must not be repeated as it is. A proxy tries another node after any other code. */
+export function finalFailure(sentence: string): RpcError {
+  return new RpcError(sentence, rpcCodes.params)
+}
+
+/** Whether every node would return this error: the call is invalid or has failed for good, or the block has no such blob. */
+export function isFinal(error: unknown): boolean {
+  return error instanceof RpcError && (error.code === rpcCodes.params || error.message === blobNotFound)
+}

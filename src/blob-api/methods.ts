@@ -142,10 +142,12 @@ export class Methods implements CallHandler {
         ]
         return [{ start: index, end: index + 1, nodes, is_max_namespace_ignored: false }]
       },
-      'blob.Included': async ([height, namespace, , commitment], pace) => {
+      'blob.Included': async ([height, namespace, proof, commitment], pace) => {
         const blobs = await chain.blobs(heightOf(height), [namespaceOf(namespace, 'namespace')], pace)
         const wanted = bytesOf(commitment, 'commitment')
-        return blobs.some((blob) => Buffer.compare(blob.commitment, wanted) === 0)
+        const equal = blobs.filter((blob) => Buffer.compare(blob.commitment, wanted) === 0)
+        if (equal.length === 0) return false
+        return proof === null || proof === undefined || this.#provesOneOf(proof, equal, heightOf(height))
       },
       'header.GetByHeight': ([height], pace) => this.#header(heightOf(height), pace),
       'header.GetByHash': ([hash], pace) => {
@@ -157,6 +159,18 @@ export class Methods implements CallHandler {
       'header.Tail': (_, pace) => this.#header(this.#ports.firstHeight(), pace),
       'header.SyncState': (_, pace) => this.#syncState(pace),
     }
+  }
+
+  /** Whether `proof` is what `blob.GetProof` returns, at any node, for one of these blobs of a block. */
+  async #provesOneOf(proof: unknown, blobs: readonly Blob[], height: number): Promise<boolean> {
+    const [only, ...others] = listOf(proof, 'proof', Number.POSITIVE_INFINITY)
+    if (only === undefined || others.length > 0) return false
+    // Go's encoding omits a start of 0.
+    const { start = 0, end, nodes } = fieldsOf(only, 'proof')
+    if (!Array.isArray(nodes) || nodes.length !== 1) return false
+    const proven = await this.#ports.provenPosition(bytesOf(nodes[0], 'proof: nodes'), height)
+    if (proven?.height !== height || start !== proven.index || end !== proven.index + 1) return false
+    return blobs.some(({ id, index }) => id === proven.id && index === proven.index)
   }
 
   /** Waits for the turn of a range or a subscription. */

@@ -14,6 +14,7 @@ export type BlobPorts = Pick<
   | 'messagePositions'
   | 'messageStates'
   | 'onFinalBlock'
+  | 'provenPosition'
   | 'readiness'
   | 'status'
   | 'submitMessages'

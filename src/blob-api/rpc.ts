@@ -2,8 +2,17 @@
 import { ReadRefused } from '../api/budget/read-budget.ts'
 import { jsonPieces } from '../api/pieces.ts'
 import { CallBudget, type Reads } from './call-budget.ts'
-import type { Call, CallHandler } from './calls.ts'
-import { nodeFailed, overSizeLimit, rpcCodes, RpcError, tooManyRequests, wrongParams } from './errors.ts'
+import { blockReads, type Call, type CallHandler } from './calls.ts'
+import {
+  inTheFuture,
+  isFinal,
+  nodeFailed,
+  overSizeLimit,
+  rpcCodes,
+  RpcError,
+  tooManyRequests,
+  wrongParams,
+} from './errors.ts'
 import { LargeRequest } from './large-request.ts'
 
 const parameterNames: Readonly<Record<string, readonly string[]>> = {
@@ -123,7 +132,22 @@ export function refusalText(value: unknown, error: unknown): string | undefined 
 function refusalOfOne(request: unknown, error: unknown): string | undefined {
   const { id, method } = fieldsOf(request)
   const isNotification = id === undefined && typeof method === 'string'
-  return errorText(isNotification ? undefined : (idText(id) ?? noId), error)
+  return errorText(
+    isNotification ? undefined : (idText(id) ?? noId),
+    isBlockRead(method) ? asRetryable(error) : error,
+  )
+}
+
+function isBlockRead(method: unknown): boolean {
+  return method === 'header.GetByHeight' || blockReads.includes(method as string)
+}
+
+/** A rollup retries a height only after "from the future", and ev-node skips it for good after any other error. */
+function asRetryable(error: unknown): unknown {
+  const { message } = rpcErrorOf(error)
+  return isFinal(error) || message.startsWith(inTheFuture)
+    ? error
+    : new RpcError(`${inTheFuture} (${message})`)
 }
 
 export function isBatch(value: unknown): value is unknown[] {
@@ -175,12 +199,13 @@ export function resultText(id: RequestId | undefined, result: unknown): string |
 export function errorText(id: RequestId, error: unknown): string
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined {
-  const known =
-    error instanceof RpcError
-      ? error
-      : new RpcError(error instanceof ReadRefused ? tooManyRequests : nodeFailed)
-  const { code, message } = known
+  const { code, message } = rpcErrorOf(error)
   return id && `{"jsonrpc":"2.0","id":${id},"error":${JSON.stringify({ code, message })}}`
+}
+
+function rpcErrorOf(error: unknown): RpcError {
+  if (error instanceof RpcError) return error
+  return new RpcError(error instanceof ReadRefused ? tooManyRequests : nodeFailed)
 }
 
 /** Converts named parameters to positional ones. @throws RpcError for an unknown name. */

@@ -53,6 +53,7 @@ export interface BlobServerOptions {
 interface Client {
   readonly address: string
   readonly caller: Caller
+  readonly authorization: string | undefined
 }
 
 const maxCallsPerConnection = 100
@@ -173,8 +174,9 @@ export class BlobServer {
   }
 
   #clientOf(request: IncomingMessage): Client {
-    const caller = this.#accounts.callerOf(authorizationOf(request), request.socket.remoteAddress)
-    return { address: caller.key ?? request.socket.remoteAddress ?? '', caller }
+    const authorization = authorizationOf(request)
+    const caller = this.#accounts.callerOf(authorization, request.socket.remoteAddress)
+    return { address: caller.key ?? request.socket.remoteAddress ?? '', caller, authorization }
   }
 
   #readsOf({ caller, address }: Client, connection: Connection): Reads {

@@ -1,6 +1,5 @@
 // `blob.Submit`: submits a call's blobs as an atomic group of messages, so that they land in one block, and returns
-// its height. Each message gets a unique timestamp, so identical blobs are not deduplicated.
-import { randomInt } from 'node:crypto'
+// its height. Each message gets a unique timestamp, so identical blobs are not deduplicated (retries.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Admission } from '../accounts/index.ts'
 import { afterOtherWork } from '../api/budget/long-work.ts'
@@ -8,16 +7,20 @@ import { WriteBudget, windowBytes } from '../api/budget/write-budget.ts'
 import { costOfMessages, WriteQueue } from '../api/budget/write-queue.ts'
 import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
+import { messageIdOf } from '../codec/index.ts'
+import { sha256 } from '../crypto/native/index.ts'
 import type { Height, Message } from '../types/index.ts'
+import { areAdjacent } from '../util/adjacent.ts'
 import { BlobAdmissions, type Operation, type Patience } from './admitting.ts'
 import { type Cut, cutAll, fitGroup, isSplit, stepsOf } from './call-layout.ts'
 import { commitmentSteps } from './commitment.ts'
 import { lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
-import { noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
+import { finalFailure, isFinal, noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
 import { pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import { messageNamespaceOf, namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, listOf } from './params.ts'
 import type { BlobPorts } from './ports.ts'
+import { type Attempt, attemptOf, nonceRange, Retries } from './retries.ts'
 import type { Turn, Turns } from './turns.ts'
 
 /** Below the clients' default timeout of one minute. */
@@ -26,28 +29,28 @@ const submitTimeoutMs = 50_000
 const largeAdmissionMs = 40_000
 /** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
-/** Whoever sees a group pending can separate it, and each attempt adds a copy of its blobs to the chain. */
-const maxGroupAttempts = 3
-const u32Range = 2 ** 32
 /** Hashing takes twice as long as parsing. */
 const hashCostPerByte = 2
 /** A step of a commitment hashes up to 16 KiB. */
 const stepsPerWindow = windowBytes / (hashCostPerByte * 16 * 1024)
 
-/** A message without its timestamp, which is assigned on submission. */
-interface Part {
+/** A blob with the commitment that its client sent, if any. */
+interface Claimed {
   readonly namespace: string
   readonly data: Uint8Array
-  /** Lowest height of its pieces. */
-  readonly oldestPiece?: Height
-}
-
-/** A blob with the commitment that its client sent, if any. */
-interface Claimed extends Part {
   readonly claim?: { readonly namespace: Uint8Array; readonly commitment: Uint8Array }
 }
 
+interface Group {
+  readonly messages: readonly Message[]
+  /** The lowest height of a piece; infinite if there is none. */
+  readonly oldestPiece: Height
+}
+
+type Client = Submitter & { readonly signal: AbortSignal; readonly turns?: Turns }
+
 interface Wait extends Submitter {
+  readonly nonce: number
   readonly end: AbortSignal
   readonly turn?: Turn | undefined
   /** Called once the chain may get the messages, whatever happens to the call. */
@@ -59,7 +62,7 @@ export class BlobSubmissions {
   readonly #waiters: FinalityWaiters
   readonly #admissions = new BlobAdmissions()
   readonly #queue: WriteQueue
-  #timestamp = randomInt(u32Range)
+  readonly #retries = new Retries()
 
   constructor(ports: BlobPorts, budget: WriteBudget = new WriteBudget()) {
     this.#queue = new WriteQueue(budget, 'blob')
@@ -78,17 +81,25 @@ export class BlobSubmissions {
   /** Returns the height of the block that includes the blobs. Retries until the timeout while the pool is full or
    *  the quota is used up.
    *  @param blobs as sent by the client. @param options likewise. */
-  async submit(
-    blobs: unknown,
-    { address, caller, signal, turns }: Submitter & { readonly signal: AbortSignal; readonly turns?: Turns },
-    options?: unknown,
-  ): Promise<number> {
+  async submit(blobs: unknown, client: Client, options?: unknown): Promise<number> {
     const items = listOf(blobs ?? [], 'blobs', Number.POSITIVE_INFINITY)
     if (items.length === 0) throw new RpcError(noBlobs)
     const { maxBatchMessages } = this.#ports.limits()
     if (items.length > maxBatchMessages)
       throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
+    const submit = (attempt: Attempt) => this.#attempt(wholes, { ...client, ...attempt }, options)
+    const given = attemptOf(options)
+    if (given !== undefined) return submit(given)
+    const nextHeight = this.#ports.tipHeight() + 1
+    return this.#retries.run({ address: client.address, blobs: items, nextHeight }, submit)
+  }
+
+  async #attempt(
+    wholes: readonly Claimed[],
+    { address, caller, signal, turns, nonce, since }: Client & Attempt,
+    options: unknown,
+  ): Promise<number> {
     const end = AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)])
     const bySize = cutAll(wholes, this.#ports.limits())
     const hasLarge = bySize.some(isSplit)
@@ -104,14 +115,14 @@ export class BlobSubmissions {
       const patience = patienceOf(options, { end, hasLarge, turn })
       admission = caller && (await this.#admissions.admit(caller, operationOf(cuts), patience))
       await this.#checkCommitments(wholes)
-      const wait = { address, caller, admission, end, onInDoubt }
-      const parts = await this.#sendPieces(cuts, wait)
+      const wait = { address, caller, admission, nonce, since, end, onInDoubt }
+      const group = await this.#sendPieces(cuts, wait)
       // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
-      return await this.#sendGroup(parts, { ...wait, turn })
+      return await this.#sendGroup(group, { ...wait, turn })
     } catch (error) {
       // After any other refusal, the proxy would submit the blobs to another node, and the chain would get both copies.
-      throw isInDoubt && error instanceof RpcError ? new RpcError(timedOut) : error
+      throw isInDoubt && error instanceof RpcError && !isFinal(error) ? new RpcError(timedOut) : error
     } finally {
       turn?.end()
       admission?.end()
@@ -139,16 +150,24 @@ export class BlobSubmissions {
     }
   }
 
-  async #sendGroup(parts: readonly Part[], wait: Wait): Promise<number> {
-    for (let attempt = 0; attempt < maxGroupAttempts && !wait.end.aborted; attempt += 1) {
-      const heights = (await this.#send(parts, { ...wait, isGroup: true })).map((place) => place.height)
-      const height = Math.max(...heights)
-      const isWhole = parts.every(({ oldestPiece = height }) => oldestPiece >= height - pieceWindowBlocks)
-      if (!isWhole) throw new RpcError(timedOut)
-      // Heights differ only if someone meanwhile submitted one of the messages separately through another node.
-      if (heights.every((each) => each === height)) return height
+  async #sendGroup({ messages, oldestPiece }: Group, wait: Wait): Promise<number> {
+    if (wait.end.aborted) throw new RpcError(timedOut)
+    const isTooLate = (height: Height) => oldestPiece < height - pieceWindowBlocks
+    const tooLate = `${timedOut} (the pieces of a large blob are too old, so it is not in the chain)`
+    if (isTooLate(this.#ports.tipHeight() + 1)) {
+      // An earlier attempt's group may have been in time.
+      const states = await this.#ports.messageStates(messages.map((each) => messageIdOf(each, sha256)))
+      if (states.every(({ state }) => state === 'unknown')) throw finalFailure(tooLate)
     }
-    throw new RpcError(timedOut)
+    const places = await this.#send(messages, { ...wait, isGroup: true })
+    const heights = [...new Set(places.map(({ height }) => height))].sort((a, b) => a - b)
+    const height = heights.at(-1) as Height
+    if (isTooLate(height)) throw finalFailure(tooLate)
+    if (areAdjacent(places)) return height
+    // Submitting them again would put each into the chain twice.
+    throw finalFailure(
+      `the blobs are final at height ${heights.join(' and ')}, but not contiguously, because someone also sent one of them alone`,
+    )
   }
 
   /** @throws RpcError if the group that follows the pieces would be refused for its size. */
@@ -161,41 +180,49 @@ export class BlobSubmissions {
     })
   }
 
-  /** Submits the pieces and waits for their finality. Returns the group: each blob, or its last message. */
-  async #sendPieces(cuts: readonly Cut[], wait: Wait): Promise<Part[]> {
+  /** Submits the pieces and waits for their finality. Returns the group: each blob, or its last message and a marker. */
+  async #sendPieces(cuts: readonly Cut[], wait: Wait): Promise<Group> {
+    const timestampAt = (at: number) => (wait.nonce + at) % nonceRange
     const places: PiecePosition[] = []
     for (const step of stepsOf(cuts, this.#ports.limits())) {
-      const parts = step.flatMap(({ blob, pieces }) =>
-        pieces.map((data) => ({ namespace: pieceNamespaceOf(blob.namespace), data })),
-      )
-      places.push(...(await this.#send(parts, wait)))
+      const messages = step
+        .flatMap(({ blob, pieces }) =>
+          pieces.map((data) => ({ namespace: pieceNamespaceOf(blob.namespace), data })),
+        )
+        .map((piece, at) => ({ ...piece, timestamp: timestampAt(places.length + at) }))
+      places.push(...(await this.#send(messages, wait)))
     }
-    return cuts.map(({ blob, pieces, rest }) => {
-      if (pieces.length === 0) return blob
-      const own = places.splice(0, pieces.length)
-      const oldestPiece = Math.min(...own.map(({ height }) => height))
-      return { namespace: lastNamespaceOf(blob.namespace), data: lastMessageOf(own, rest), oldestPiece }
+    const oldestPiece = Math.min(...places.map(({ height }) => height))
+    const messages = cuts.flatMap(({ blob: { namespace, data }, pieces, rest }, at): Message[] => {
+      const timestamp = timestampAt(at)
+      if (pieces.length === 0) return [{ namespace, data, timestamp }]
+      const last = lastMessageOf(places.splice(0, pieces.length), rest)
+      return [
+        { namespace: lastNamespaceOf(namespace), data: last, timestamp },
+        { namespace, data: new Uint8Array(), timestamp },
+      ]
     })
+    return { messages, oldestPiece }
   }
 
   /** Submits the messages and returns their positions once all are final. */
   async #send(
-    parts: readonly Part[],
+    messages: readonly Message[],
     {
       address,
       caller,
       admission,
+      since,
       end,
       turn,
       onInDoubt,
       isGroup = false,
     }: Wait & { readonly isGroup?: boolean },
   ): Promise<PiecePosition[]> {
-    const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
     for (;;) {
       const submission = await this.#queue.submit(costOfMessages(messages), address, () =>
-        this.#ports.submitMessages(messages, { address, caller, admission, isGroup }),
+        this.#ports.submitMessages(messages, { address, caller, admission, since, isGroup }),
       )
       // A write to a stalled disk goes on. Pieces do not count, because they are no blob without their group.
       if (isGroup && (submission.kind === 'accepted' || submission.reasonCode === 'disk-stalled')) onInDoubt()
@@ -210,6 +237,8 @@ export class BlobSubmissions {
         })
       }
       if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
+      if (submission.code === 'not-a-group' || submission.code === 'pruned')
+        throw finalFailure(`some of the blobs may be final already: ${submission.reason}`)
       const isFull = submission.code === 'pool-full'
       if (!isFull && submission.reasonCode === undefined) throw new RpcError(submission.reason)
       const waitMs = 1_000 * (isFull ? (submission.retryAfterSeconds ?? 1) : 1)
@@ -231,26 +260,22 @@ export class BlobSubmissions {
     if (claimed === '') return blob
     return { ...blob, claim: { namespace, commitment: bytesOf(claimed, `${at}: commitment`) } }
   }
-
-  #timed(namespace: string, data: Uint8Array): Message {
-    this.#timestamp = (this.#timestamp + 1) % u32Range
-    return { namespace, data, timestamp: this.#timestamp }
-  }
 }
 
 function splitNamespacesOf(namespace: string): string[] {
-  return [pieceNamespaceOf(namespace), lastNamespaceOf(namespace)]
+  return [namespace, pieceNamespaceOf(namespace), lastNamespaceOf(namespace)]
 }
 
 function operationOf(cuts: readonly Cut[]): Operation {
   const namespaces = cuts.flatMap(({ blob: { namespace }, pieces }) =>
     pieces.length === 0 ? namespace : splitNamespacesOf(namespace),
   )
+  const countOf = ({ pieces }: Cut) => (pieces.length === 0 ? 1 : pieces.length + 2)
   return {
     namespaces: new Set(namespaces),
-    messages: cuts.reduce((sum, { pieces }) => sum + pieces.length + 1, 0),
+    messages: cuts.reduce((sum, cut) => sum + countOf(cut), 0),
     bytes: cuts.reduce(
-      (sum, { blob, pieces }) => sum + blob.data.length + (pieces.length + 1) * blob.namespace.length,
+      (sum, cut) => sum + cut.blob.data.length + countOf(cut) * cut.blob.namespace.length,
       0,
     ),
   }

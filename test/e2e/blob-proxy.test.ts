@@ -71,7 +71,7 @@ async function aNode(t: TestContext, { isOtherChain = false } = {}) {
   return node
 }
 
-async function aProxy(t: TestContext) {
+async function aProxy(t: TestContext, credentials: string[] = []) {
   const [first, second] = [await aNode(t), await aNode(t)]
   const add = (text: string) => Promise.all([first.add(text), second.add(text)])
   await add('one')
@@ -80,7 +80,7 @@ async function aProxy(t: TestContext) {
   const log = { info: note, warn: note }
   const upstreams = new Upstreams([first.url, second.url], log)
   await upstreams.start()
-  const { url } = await listen(t, new ProxyMethods(upstreams, log))
+  const { url } = await listen(t, new ProxyMethods(upstreams, log, () => credentials))
   defer(t, () => upstreams.stop())
   const untilUp = (count: number) =>
     waitFor(`${count} are up`, () => upstreams.candidates(0).length === count)
@@ -310,4 +310,81 @@ test('a node of another chain is refused at the start, and ignored later', async
     upstreams.candidates(0).map(({ url }) => url),
     [own.url],
   )
+})
+
+test('a node itself tells a rollup to retry a block that it cannot serve', async (t) => {
+  const node = await aNode(t)
+  const client = new BlobClient(node.url)
+  for (const text of ['one', 'two']) await node.add(text)
+  node.chain.first = 2
+  for (const method of ['blob.GetAll', 'header.GetByHeight']) {
+    await assert.rejects(client.call(method, 1, [rollup]), /from the future.*below Tail \(2\)/)
+    node.refusals.set(method, 'too many concurrent requests; retry shortly')
+    await assert.rejects(client.call(method, 2, [rollup]), /from the future.*too many concurrent/)
+  }
+  const isNotRetried = (error: Error) => !future.test(error.message)
+  await assert.rejects(client.call('blob.Get', 2, rollup, btoa('none')), isNotRetried)
+  await assert.rejects(client.call('blob.Get', 2, 'short', ''), isNotRetried)
+})
+
+test('a retry after a timeout is the same message at another node', async (t) => {
+  const { first, second, client } = await aProxy(t)
+  const submit = () => client.call('blob.Submit', [blobOf(rollup, 'a')], null)
+  const accepted = first.chain.nextSubmission()
+  const inDoubt = assert.rejects(submit(), /timed out waiting for tx/)
+  await accepted
+  await first.stop()
+  await inDoubt
+  for (const height of [2, 3]) {
+    void second.chain.nextSubmission().then(() => second.chain.finalise())
+    assert.equal(await submit(), height)
+  }
+  const [, retry, later] = second.chain.submissions.map(({ messages }) => messages)
+  assert.deepEqual(retry, first.chain.submissions[1]?.messages)
+  assert.notDeepEqual(later, retry)
+})
+
+test('a false head ends when its node corrects it, or has been down for a while', async (t) => {
+  const { second, client, upstreams, untilUp } = await aProxy(t)
+  const headOf = async () => (await client.call<{ height: string }>('header.LocalHead')).height
+  await second.add('false')
+  await waitFor('the proxy has the false head', () => upstreams.tip === 2)
+  await second.stop()
+  await untilUp(1)
+  await assert.rejects(headOf(), future)
+  const [now, tipHeight] = [performance.now.bind(performance), second.chain.tipHeight]
+  t.mock.method(performance, 'now', () => now() + 5_000)
+  await waitFor('it has lapsed', () => upstreams.tip === 1)
+  assert.equal(await headOf(), '1')
+
+  await second.start()
+  await waitFor('it is back', () => upstreams.tip === 2)
+  second.chain.tipHeight = () => tipHeight.call(second.chain) - 1
+  await second.stop()
+  await second.start()
+  await untilUp(2)
+  await waitFor('it is corrected', () => upstreams.tip === 1)
+})
+
+test('a proxy with credentials serves only clients that have one, and no rollup skips a block for that', async (t) => {
+  const credentials = ['Bearer diseq_one', `Basic ${btoa('user:pass:word')}`]
+  const { url, client, read } = await aProxy(t, credentials)
+  const headAs = (authorization: string) => new BlobClient(url, { authorization }).call('header.LocalHead')
+  const refused = /requires a token or password/
+  await assert.rejects(read(1), /from the future.*requires a token/)
+  await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')]), refused)
+  for (const wrong of ['Bearer diseq_two', 'Bearer user', 'diseq_one'])
+    await assert.rejects(headAs(wrong), refused)
+  for (const right of [...credentials, 'bearer pass:word']) await headAs(right)
+  for (const [query, expected] of [
+    ['', refused],
+    ['?token=diseq_one', /"result"/],
+  ] as const) {
+    const socket = await FrameSocket.open(`${url}/${query}`)
+    socket.send(requestOf('header.Subscribe', []))
+    assert.match(await socket.nextText(), expected)
+    socket.close()
+  }
+  credentials.shift()
+  await assert.rejects(headAs('Bearer diseq_one'), refused)
 })

@@ -63,7 +63,7 @@ test('at the end of a quota', async (t) => {
     const args = ['blob-proxy', '--json', '--listen', '127.0.0.1:0', '--upstream', ...upstreams]
     const proxy = spawn(t, process.execPath, [commandFile, ...args])
     const [, address = ''] = await proxy.waitForOutput(/"address":"(.*?)"/)
-    const submit = () => new BlobClient(address).call('blob.Submit', [aBlob(100)], {})
+    const submit = () => new BlobClient(address, bearerOf('proxy')).call('blob.Submit', [aBlob(100)], {})
     for (const _ of upstreams) await submit()
     assert.ok((await chargedOf('proxy', 0)) > 0 && (await chargedOf('proxy', 1)) > 0)
     const waiting = submit()

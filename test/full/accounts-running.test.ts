@@ -60,7 +60,8 @@ test('clients keep running through a rotation of their token and a change of the
     await change()
     sender.process.stdin?.write(`${name}\n`)
     await client.send({ namespace: 'acme/own', data: Buffer.from(name) }, { isFinalAwaited: true })
-    await new BlobClient(proxyAddress).call('blob.Submit', [blobOf(blobs, name)], {})
+    const authorization = `Bearer ${readFileSync(tokenFile, 'utf8').trim() || old.trim()}`
+    await new BlobClient(proxyAddress, { authorization }).call('blob.Submit', [blobOf(blobs, name)], {})
     for (const follower of followers) await follower.waitForOutput(new RegExp(name))
     assert.equal(await consumed, name)
   }

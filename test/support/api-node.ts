@@ -123,6 +123,14 @@ export class FakeNode implements ApiPorts {
     return this.proofTexts.get(`message ${id}${withTrie ? ' with trie' : ''}`)
   }
 
+  /** A proof is valid if it is the one that this node has for a final message. */
+  async provenPosition(proof: Uint8Array, _height: number): ReturnType<ApiPorts['provenPosition']> {
+    for (const [id, state] of this.#states)
+      if (state.state === 'final' && this.proofTexts.get(`message ${id}`) === Buffer.from(proof).toString())
+        return { id, height: state.height, index: state.index }
+    return undefined
+  }
+
   async positionProofs(_positions: readonly MessagePosition[]): Promise<readonly object[]> {
     return []
   }

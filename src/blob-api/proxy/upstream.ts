@@ -58,9 +58,12 @@ const waitMethod = 'header.WaitForHeight'
 export class Upstream {
   readonly url: string
   readonly #http: OneNode
-  /** Its latest final block, as of the last health check. */
+  /** Its latest final block, as of the last health check and the results since. */
   tip: Height = 0
+  /** The highest height in a result since the last health check began, whose response may be older. */
+  #noted: Height = 0
   isUp = false
+  downAtMs = Number.NEGATIVE_INFINITY
   /** Calls in flight, which abort when it goes down. */
   readonly #calls = new Set<AbortController>()
 
@@ -72,6 +75,11 @@ export class Upstream {
   /** The URL as the client's core knows it. */
   get node(): string {
     return this.#http.node
+  }
+
+  noteFinal(height: Height): void {
+    this.#noted = Math.max(this.#noted, height)
+    this.tip = Math.max(this.tip, height)
   }
 
   /** @throws RpcError as the node returned it, or NoResponse. */
@@ -153,7 +161,9 @@ export class Upstream {
       try {
         // Another node may have taken over the address.
         if (!this.isUp) this.#requireChain(await this.genesisHash(signal))
-        this.tip = Number((await this.call<Header>('header.LocalHead', [], signal, checkTimeoutMs)).height)
+        this.#noted = 0
+        const head = await this.call<Header>('header.LocalHead', [], signal, checkTimeoutMs)
+        this.tip = Math.max(Number(head.height), this.#noted)
         this.isUp = true
         watcher.onUp()
         await this.call(waitMethod, [this.tip + 1], signal, idleCheckMs).catch((error: Error) => {
@@ -165,6 +175,7 @@ export class Upstream {
         // A healthy node cuts the requests of a token that has been rotated out, so the next check decides.
         wasCut = !wasCut && this.isUp && isCut(error)
         if (wasCut) continue
+        if (this.isUp) this.downAtMs = performance.now()
         this.isUp = false
         for (const call of this.#calls) call.abort(new Error('it failed a health check'))
         if (!signal.aborted) watcher.onDown((error as Error).message)

@@ -10,6 +10,8 @@ export interface ProxyLog {
 }
 
 const startGraceMs = 1_000
+/** How long a node's head counts after it has gone down, so that the others can reach it. */
+const headGraceMs = 5_000
 
 export class Upstreams {
   /** Has the nodes' chain, which is that of the first that responded, their order and their connections. */
@@ -18,7 +20,8 @@ export class Upstreams {
   readonly #log: ProxyLog
   readonly #stopping = new AbortController()
   readonly #listeners = new Set<() => void>()
-  /** The latest final block that any node has reported; undefined until one has responded. */
+  /** The highest head of the nodes that are up, or were up last; undefined until one has responded. A false head ends
+   *  soon after its node stops reporting it. */
   tip: Height | undefined
 
   constructor(urls: readonly string[], log: ProxyLog) {
@@ -75,10 +78,18 @@ export class Upstreams {
   }
 
   /** Records a final height that a node has reported. A client may use a result's height before the next health check. */
-  noteFinal(height: Height): void {
-    if (this.tip !== undefined && height <= this.tip) return
-    this.tip = height
-    for (const listener of this.#listeners) listener()
+  noteFinal(node: Upstream, height: Height): void {
+    node.noteFinal(height)
+    this.#updateTip()
+  }
+
+  #updateTip(): void {
+    const sinceMs = performance.now() - headGraceMs
+    const tips = this.#nodes.filter(({ isUp, downAtMs }) => isUp || downAtMs > sinceMs).map(({ tip }) => tip)
+    if (tips.length === 0) return
+    const before = this.tip ?? -1
+    this.tip = Math.max(...tips)
+    if (this.tip > before) for (const listener of this.#listeners) listener()
   }
 
   /** Calls `listener` whenever `tip` increases. @returns the unsubscribe function. */
@@ -94,11 +105,12 @@ export class Upstreams {
       if (logged !== 'up') this.#log.info({ upstream: node.url, height: node.tip }, 'upstream is up')
       logged = 'up'
       passed()
-      this.noteFinal(node.tip)
+      this.#updateTip()
     }
     const onDown = (reason: string) => {
       if (logged !== reason) this.#log.warn({ upstream: node.url, reason }, 'upstream is down')
       logged = reason
+      this.#updateTip()
       failed()
     }
     void node.watch({ onUp, onDown }, this.#stopping.signal)

@@ -102,7 +102,6 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
     throw new UsageError(
       '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
-  noteLargeBlobs(given)
   if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
   const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
@@ -113,14 +112,6 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
     if (check !== undefined) return printCheck(check, options)
     return namespace === undefined ? printList(options) : printRange(namespace, options)
   })
-}
-
-/** The blob API keeps the parts of a large blob in other namespaces. */
-function noteLargeBlobs({ namespace = '', terminal }: Given): void {
-  if (/^0x0{38}[0-9a-f]{20}$/.test(namespace))
-    terminal.note(
-      'Note: an inbox omits blobs above maxMessageBytes less 128 bytes (262,016 by default), and may omit others of the same blob.Submit (docs/guides/ethereum.md).',
-    )
 }
 
 function listOf(text: string): Uint8Array {

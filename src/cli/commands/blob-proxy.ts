@@ -7,7 +7,7 @@ import { plainValue } from '../../home/text.ts'
 import { createLogger } from '../../node/log.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { listenAddress } from '../config-flags.ts'
-import { takeCredentials } from '../credentials.ts'
+import { authorizationOf, takeCredentials } from '../credentials.ts'
 import { UsageError } from '../errors.ts'
 
 interface Options extends CommonOptions {
@@ -39,7 +39,8 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
   const conflict = await upstreams.conflict()
   if (conflict !== undefined)
     throw new UsageError(`--upstream: ${conflict.join(' and ')} belong to different chains`)
-  const server = new BlobServer(new ProxyMethods(upstreams, log), {
+  const credentials = () => upstream.flatMap((url) => authorizationOf(url) ?? [])
+  const server = new BlobServer(new ProxyMethods(upstreams, log, credentials), {
     maxBodyBytes: blobRequestBytes,
     maxConnections,
     corsOrigins: [],

@@ -23,6 +23,7 @@ import type { Genesis, PeerId, Vote } from '../../types/index.ts'
 import type { WriteWatch } from '../accounts/write-watch.ts'
 import type { ChangeRequests } from '../change-requests.ts'
 import { memoryView } from '../memory-limit.ts'
+import { provenPosition } from '../proofs/given-proofs.ts'
 import type { ProofMaker } from '../proofs/proof-maker.ts'
 import { takeSigned } from '../signed-admission.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -117,6 +118,10 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     trieProof: (key, height) => {
       if (height === undefined) requireOwnBlocks(ports)
       return proofs.trieProof(key, height)
+    },
+    provenPosition: async (proof, height) => {
+      const set = await ports.validatorSet(height)
+      return set && provenPosition(proof, genesis, set)
     },
     ...attestationPorts(options),
     ...writePorts(options, syncStatus, blocks.messageStates),

@@ -97,7 +97,10 @@ async function everyClient(t: TestContext, folder: string, { node, blobApi, env 
     const args = ['blob-proxy', '--json', '--listen', '127.0.0.1:0', '--upstream', blobApi]
     const proxy = spawn(t, process.execPath, [commandFile, ...args], options)
     const [, address = ''] = await proxy.waitForOutput(/"address":"(.*?)"/)
-    const height = await new BlobClient(address).call(
+    const secret =
+      decodeURIComponent(new URL(blobApi).password) || (typeof node === 'string' ? '' : node.token)
+    const authorization = `Basic ${Buffer.from(`user:${secret}`).toString('base64')}`
+    const height = await new BlobClient(address, { authorization }).call(
       'blob.Submit',
       [blobOf(blobNamespace('acme'), t.fullName)],
       {},

@@ -64,7 +64,7 @@ test('a call whose group is one byte too large stores no piece', async () => {
     [8_192, 78],
   ] as const) {
     const closingBytes = 2 + 2 + 44 + 2_048
-    const leftBytes = small.maxBatchBytes - 36 - 15 * fieldsBytes - closingBytes - 13_000
+    const leftBytes = small.maxBatchBytes - 36 - 16 * fieldsBytes - closingBytes - 13_000
     const sizes = [9_000, ...Array(13).fill(1_000)]
     assert.equal(await submit([...sizes, leftBytes], { eraBlocks }), 1)
     assert.equal(await submit([...sizes, leftBytes + 1], { eraBlocks }), 'refused')

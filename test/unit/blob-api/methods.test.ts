@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { BlobChain } from '../../../src/blob-api/chain.ts'
 import { commitmentOf } from '../../../src/blob-api/commitment.ts'
 import { lastMessageOf } from '../../../src/blob-api/cut-blobs.ts'
+import { timedOut } from '../../../src/blob-api/errors.ts'
 import { listOfPieces } from '../../../src/blob-api/large-blobs.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
 import { messageNamespaceOf } from '../../../src/blob-api/namespace.ts'
@@ -78,6 +79,17 @@ test('the proof of a blob is the finality proof of its message, and the chain sa
   ])
   assert.equal(await call('blob.Included', 1, rollup, proof, blob?.commitment), true)
   assert.equal(await call('blob.Included', 1, other, proof, blob?.commitment), false)
+  assert.equal(await call('blob.Included', 1, rollup, null, blob?.commitment), true)
+  await submit('a=1', 'b=2')
+  const [entry] = proof
+  for (const [height, wrong] of [
+    [1, []],
+    [1, [entry, entry]],
+    [1, [{ ...entry, start: 1, end: 2 }]],
+    [1, [{ ...entry, nodes: [btoa('{"proof":2}')] }]],
+    [2, proof],
+  ])
+    assert.equal(await call('blob.Included', height, rollup, wrong, blob?.commitment), false)
 })
 
 test('errors have the texts by which clients tell them apart', async (t) => {
@@ -158,6 +170,12 @@ test('a large blob comes back whole, and a list of others’ pieces is no blob',
 
   const list = (await node.block(2))?.kind === 'final' ? await node.block(2) : undefined
   assert(list?.kind === 'final')
+  const own = list.messages.filter(({ message }) => !message.namespace?.includes('/'))
+  assert.deepEqual(
+    own.map(({ message }) => message.data.length),
+    [3, 0],
+    'an empty message marks the large blob',
+  )
   const pieces = list.messages[1]?.message.data ?? new Uint8Array()
   const namespace = `0x${Buffer.from(other, 'base64').toString('hex')}/l`
   await node.submitMessages([{ namespace, data: pieces, timestamp: 0 }], { address: '' })
@@ -264,22 +282,90 @@ test('blocks that the node has let go are below the tail', async (t) => {
   assert.equal((await call('header.SyncState')).from_height, 4)
 })
 
-test('a call whose blobs came into two blocks, since an outsider sent one of them alone, is sent again', async (t) => {
+test('a call whose blobs an outsider has separated fails, and submits none of them again', async (t) => {
   const { node, call } = methodsOf(t)
-  let isTaken = node.nextSubmission()
+  const isTaken = node.nextSubmission()
   const height = call<number>('blob.Submit', [blobOf(rollup, 'a=1'), blobOf(rollup, 'b=2')], null)
   await isTaken
-  isTaken = node.nextSubmission()
   node.finalise(1)
   node.finalise()
-  await isTaken
-  node.finalise()
-  assert.equal(await height, 3)
-  const blobs = await call<BlobJson[]>('blob.GetAll', 3, [rollup])
+  // The proxy does not submit elsewhere after this code.
+  await assert.rejects(height, { code: -32602, message: /final at height 1 and 2, but not contiguously/ })
+  assert.equal(node.submissions.length, 1)
+})
+
+/** A node that makes a block of each submission, and a call that its client abandons once its group is pending. */
+async function afterTimeout(t: TestContext, blobs: readonly object[]) {
+  const { node, methods, call } = methodsOf(t)
+  const gone = new AbortController()
+  const accept = node.submitMessages.bind(node)
+  node.submitMessages = async (messages, context) => {
+    const submission = await accept(messages, context)
+    if ('isGroup' in context && context.isGroup && !gone.signal.aborted) gone.abort()
+    else node.finalise()
+    return submission
+  }
+  const first = methods.answer({
+    method: 'blob.Submit',
+    params: [blobs],
+    address: '127.0.0.1',
+    signal: gone.signal,
+  })
+  await assert.rejects(first, { message: timedOut })
+  const countAt = async (height: number) =>
+    (await call<BlobJson[] | null>('blob.GetAll', height, [rollup]))?.length ?? 0
+  return { node, methods, call, countAt }
+}
+
+test('the retry of a call that timed out adds no copy, and a later equal call does', async (t) => {
+  const large = { namespace: rollup, data: Buffer.alloc(600_000).toString('base64') }
+  for (const blobs of [
+    [blobOf(rollup, 'a'), blobOf(rollup, 'a')],
+    [large, blobOf(rollup, 'a')],
+  ]) {
+    const { node, call, countAt } = await afterTimeout(t, blobs)
+    node.finalise()
+    const height = node.tipHeight()
+    assert.equal(await call('blob.Submit', blobs), height)
+    assert.deepEqual([await countAt(height), await countAt(node.tipHeight())], [2, 0])
+    const later = await call<number>('blob.Submit', blobs)
+    assert.deepEqual([later > height, await countAt(later)], [true, 2])
+  }
+})
+
+test("a refused retry stays in doubt, and another client's equal call is no retry", async (t) => {
+  const blobs = [blobOf(rollup, 'a')]
+  const { node, methods, call } = await afterTimeout(t, blobs)
+  node.refusal = { kind: 'refused', code: 'not-ready', reason: 'stopping' }
+  await assert.rejects(call('blob.Submit', blobs), { message: timedOut })
+  node.refusal = undefined
+  const others = { method: 'blob.Submit', params: [blobs], address: '192.0.2.1', signal: t.signal }
+  assert.equal(await methods.answer(others), 2)
+  assert.equal(await call('blob.Submit', blobs), 1)
+})
+
+test('a retry whose blocks are pruned fails once, and the next call is new', async (t) => {
+  const blobs = [blobOf(rollup, 'a')]
+  const { node, call } = await afterTimeout(t, blobs)
+  const { mock } = t.mock.method(node, 'submitMessages')
+  node.refusal = { kind: 'refused', code: 'pruned', reason: 'pruned' }
+  await assert.rejects(call('blob.Submit', blobs), /may be final already/)
+  node.refusal = undefined
+  assert.equal(await call('blob.Submit', blobs), 2)
   assert.deepEqual(
-    blobs.map(({ data }) => atob(data)),
-    ['a=1', 'b=2'],
+    mock.calls.map((each) => (each.arguments[1] as { since?: number }).since),
+    [1, undefined],
   )
+})
+
+test('a call whose pieces have become too old stores none of its blobs', async (t) => {
+  const { node, call } = methodsOf(t)
+  void node.nextSubmission().then(() => {
+    for (let count = 0; count <= 1_024; count++) node.finalise()
+  })
+  const large = { namespace: rollup, data: Buffer.alloc(300_000).toString('base64') }
+  await assert.rejects(call('blob.Submit', [blobOf(rollup, 'a'), large]), /timed out.*too old/)
+  assert.equal(node.submissions.length, 1)
 })
 
 test('a refusal after a stall of the disk is a timeout, because the first write goes on', async (t) => {
@@ -293,22 +379,6 @@ test('a refusal after a stall of the disk is a timeout, because the first write 
     message: 'timed out waiting for tx to be included in a block',
   })
   assert.equal(refusals.length, 0)
-})
-
-test('a call whose blobs are separated each time fails after three attempts', async (t) => {
-  const { node, call } = methodsOf(t)
-  const submitMessages = node.submitMessages.bind(node)
-  node.submitMessages = async (...args) => {
-    const submission = await submitMessages(...args)
-    if (node.submissions.length < 10) node.finalise(1)
-    node.finalise()
-    return submission
-  }
-  // The proxy does not submit elsewhere after this text.
-  await assert.rejects(call('blob.Submit', [blobOf(rollup, 'a=1'), blobOf(rollup, 'b=2')], null), {
-    message: 'timed out waiting for tx to be included in a block',
-  })
-  assert.equal(node.submissions.length, 3)
 })
 
 test('the wait for all blocks ends when the node is ready, also without a new block, and fails if it is cut short', async (t) => {

@@ -31,10 +31,9 @@ test('wrong calls of attest are refused with a sentence, before a node is asked'
   assert.match(JSON.parse(out).data, /0{24}(ab){20}.*(c3a4){32}$/)
 })
 
-test("an inbox's deployment warns of large blobs, and of a start that may be pruned", async () => {
+test("an inbox's deployment warns of a start that may be pruned", async () => {
   const notesOf = async (...args: string[]) =>
     (await diseq(['attest', '--inbox', 'ab'.repeat(20), '--namespace', ...args])).err
-  assert.match(await notesOf(`0x${'ab'.repeat(10).padStart(58, '0')}`, '--json'), /omits blobs/)
   assert.match(await notesOf('a'), /starts at block 1/)
   assert.equal(await notesOf('a', '--height', '5'), '')
 })
