@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { connect } from 'diseq'
 import pg from 'pg'
@@ -19,10 +20,14 @@ const { values } = parseArgs({
   },
 })
 
-/** Below the network's limit for a message. An event that no node accepts would block all later ones. */
+/** Below the network's limit for a message. An event that no node accepts would block the later ones of its namespace. */
 const eventBytesMax = 100_000
 
 const pool = new pg.Pool({ connectionString: values.database })
+// PostgreSQL ends connections when it restarts, fails over or finds them idle. The pool replaces them, and a query on one
+// fails by itself, but an event without a listener would end the process.
+pool.on('error', () => {})
+pool.on('connect', (db) => db.on('error', () => {}))
 await pool.query(`
   CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, details text NOT NULL);
   CREATE TABLE IF NOT EXISTS outbox (
@@ -80,4 +85,14 @@ const server = createServer(async (request, response) => {
   console.log(`Serving http://127.0.0.1:${(server.address() as AddressInfo).port}`),
 )
 
-await relay(diseq, await pool.connect())
+for (;;) {
+  let db: pg.PoolClient | undefined
+  try {
+    db = await pool.connect()
+    await relay(diseq, db)
+  } catch (error) {
+    console.error(`the relay lost its database, and will reconnect: ${error}`)
+    db?.release(true)
+    await sleep(1_000)
+  }
+}

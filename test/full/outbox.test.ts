@@ -180,6 +180,40 @@ async function deliverAll(t: TestContext, folder: string): Promise<void> {
   for (const text of ['\0', Uint8Array.of(255)]) assert.match(await put('binary', text), /^400 /)
   assert.match(await put('large', '"'.repeat(60_000)), /^413 /)
   await assertDelivered(t, job, transactions)
+  await second.stop('SIGKILL')
+  await surviveBadRows(job)
+}
+
+/** Rows that cannot be signed or sent hold back only their own namespaces, also across broken connections. */
+async function surviveBadRows({ shopDb, programs, put, untilDrained, diseq }: Job): Promise<void> {
+  const insert = async (namespace: string, event: string) =>
+    (
+      await shopDb('INSERT INTO outbox (namespace, event) VALUES ($1, $2) RETURNING id', [namespace, event])
+    )[0].id
+  await insert('large', 'before')
+  const bad = [await insert('k'.repeat(70), 'x'), await insert('large', 'x'.repeat(300_000))]
+  bad.push(await insert('diseq/reserved', 'x'))
+  const held = await insert('large', 'after')
+  for (const id of bad) await programs.shop.waitForOutput(new RegExp(`waits for outbox row ${id}: `))
+  await shopDb(
+    'SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()',
+  )
+  await waitFor('the shop takes an order', async () => /^20[01] /.test(await put('later', 'one more')))
+  await waitFor('only the held rows are left', async () => {
+    assert.ok(programs.shop.isRunning, programs.shop.output)
+    return (
+      (await shopDb('SELECT id FROM outbox ORDER BY id')).map(({ id }) => id).join() === [...bad, held].join()
+    )
+  })
+  await shopDb("UPDATE outbox SET event = 'repaired' WHERE id = $1", [bad[1]])
+  await shopDb('DELETE FROM outbox WHERE id = ANY ($1)', [[bad[0], bad[2]]])
+  await untilDrained()
+  const read = await Array.fromAsync(diseq.consume({ namespace: 'large', from: 1, to: 'latest' }))
+  const events = read.filter(({ kind }) => kind === 'message').map(({ data }) => Buffer.from(data).toString())
+  assert.deepEqual(
+    events.map((text) => /before|repaired|after/.exec(text)?.[0]),
+    ['before', 'repaired', 'after'],
+  )
 }
 
 async function assertDelivered(t: TestContext, job: Job, expected: readonly string[]): Promise<void> {
