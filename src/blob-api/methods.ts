@@ -147,7 +147,7 @@ export class Methods implements CallHandler {
         const wanted = bytesOf(commitment, 'commitment')
         const equal = blobs.filter((blob) => Buffer.compare(blob.commitment, wanted) === 0)
         if (equal.length === 0) return false
-        return proof === null || proof === undefined || this.#provesOneOf(proof, equal, heightOf(height))
+        return isNoProof(proof) || this.#provesOneOf(proof, equal, heightOf(height))
       },
       'header.GetByHeight': ([height], pace) => this.#header(heightOf(height), pace),
       'header.GetByHash': ([hash], pace) => {
@@ -246,6 +246,13 @@ export class Methods implements CallHandler {
     for (let height = first; height < to; height += 1) headers.push(await this.#header(height, pace))
     return headers
   }
+}
+
+/** The type of the crate celestia-rpc is one proof instead of a list, and can hold neither DISEQ's nor null. */
+function isNoProof(proof: unknown): boolean {
+  if (proof === null || proof === undefined) return true
+  const { nodes } = proof as { readonly nodes?: unknown }
+  return Array.isArray(nodes) && nodes.length === 0
 }
 
 async function turnOf({ reading }: Call, lane: Lane): Promise<Pace> {

@@ -112,7 +112,7 @@ test('ev-node applies every transaction while all nodes behind the proxy restart
   ])
   const [, address = ''] = await proxy.waitForOutput(/^Running: blob API at (\S+)/m)
   // The rollup starts before any node.
-  const applied = await startRollup(t, address)
+  const applied = await startRollup(t, address, tokenOf(network.node(0).name))
   await waitFor('the rollup runs', applied)
 
   const client = new Client({ nodes: network.nodes.map(({ url, name }) => ({ url, token: tokenOf(name) })) })
@@ -146,7 +146,7 @@ test('ev-node reads with a token, directly and through the proxy', { skip }, asy
   const args = [commandFile, 'blob-proxy', '--listen', '127.0.0.1:0', '--upstream', blobApi]
   const proxy = spawn(t, process.execPath, args, { env: { ...childEnvironment, DISEQ_TOKEN: token } })
   const [, address = ''] = await proxy.waitForOutput(/^Running: blob API at (\S+)/m)
-  const rollups = [await startRollup(t, `http://${blobApi}`, token), await startRollup(t, address)]
+  const rollups = [await startRollup(t, `http://${blobApi}`, token), await startRollup(t, address, token)]
   await new Client({ nodes: [{ url: node.url, token }] }).send({ namespace, data: Buffer.from('key=7') })
   for (const applied of rollups)
     await waitFor('the rollup has the transaction', async () => (await applied()).at(-1) === 7)

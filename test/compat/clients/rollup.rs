@@ -24,7 +24,7 @@ async fn main() {
     let (height, large) = submit(vec![7; 600_000]).await.unwrap();
     let all = client.blob_get_all(height, &[namespace]).await.unwrap().unwrap();
     let found = client.blob_get(height, namespace, large.commitment).await.unwrap();
-    // DISEQ's proofs do not fit the crate's type, and the node reads none.
+    // DISEQ's proofs do not fit the crate's type, so it passes none.
     let none: NamespaceProof = serde_json::from_value(json!({ "start": 0, "end": 1, "nodes": [] })).unwrap();
     let is_included = client.blob_included(height, namespace, &none, large.commitment).await.unwrap();
     let state = client.header_sync_state().await.unwrap();

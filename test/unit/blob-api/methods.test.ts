@@ -79,7 +79,8 @@ test('the proof of a blob is the finality proof of its message, and the chain sa
   ])
   assert.equal(await call('blob.Included', 1, rollup, proof, blob?.commitment), true)
   assert.equal(await call('blob.Included', 1, other, proof, blob?.commitment), false)
-  assert.equal(await call('blob.Included', 1, rollup, null, blob?.commitment), true)
+  for (const none of [null, { start: 0, end: 1, nodes: [] }])
+    assert.equal(await call('blob.Included', 1, rollup, none, blob?.commitment), true)
   await submit('a=1', 'b=2')
   const [entry] = proof
   for (const [height, wrong] of [
