@@ -210,6 +210,11 @@ test('a block has the same proof after its message came again', async () => {
     ])
   const first = await answers()
   assert(Array.isArray(first[0].full), String(first[0].full))
+  const isIncluded = async (proof: unknown) =>
+    (await chain.ask('blob.Included', height, rollup, proof, blob?.commitment)).full
+  const [entry] = first[0].full
+  const forged = { ...entry, nodes: [btoa(atob(entry.nodes[0]).replace('"index":', '"index":1'))] }
+  assert.deepEqual([await isIncluded([entry]), await isIncluded([forged])], [true, false])
   const { message } = chain.sent.at(-1) ?? assert.fail()
   for (let block = 0; block < 3 * eraBlocks; block += 1) await chain.addBlock()
   chain.send([message])

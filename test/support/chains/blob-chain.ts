@@ -147,7 +147,9 @@ export class BlobChain {
     const proofs = new ProofMaker({ store, trie: chain.trie, sha256 } as unknown as ConstructorParameters<
       typeof ProofMaker
     >[0])
-    const options = { genesis: chain.genesis, replica, store, proofs }
+    const stall = { unlessStalled: (submit: () => unknown) => submit() }
+    const healthy = { stranding: {}, lost: {}, writeWatch: {}, stall, accounts: {} }
+    const options = { ...healthy, genesis: chain.genesis, replica, store, proofs }
     return new Methods(apiView(options as unknown as ApiViewOptions) satisfies BlobPorts)
   }
 }
