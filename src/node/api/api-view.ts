@@ -119,10 +119,6 @@ export function apiView(options: ApiViewOptions): ApiPorts {
       if (height === undefined) requireOwnBlocks(ports)
       return proofs.trieProof(key, height)
     },
-    provenPosition: async (proof, height) => {
-      const set = await ports.validatorSet(height)
-      return set && provenPosition(proof, genesis, set)
-    },
     ...attestationPorts(options),
     ...writePorts(options, syncStatus, blocks.messageStates),
     validatorNameProblem: () => ownNameProblem(present()),
@@ -268,6 +264,9 @@ function peersView({ network, statusOf }: ApiViewOptions): ReturnType<ApiPorts['
 }
 
 function proofPorts({
+  genesis,
+  store,
+  replica,
   proofs,
   namespaces,
 }: ApiViewOptions): Pick<
@@ -275,6 +274,7 @@ function proofPorts({
   | 'setChain'
   | 'finalityProof'
   | 'positionProofs'
+  | 'provenPosition'
   | 'namespaceProof'
   | 'spanProof'
   | 'selectionProof'
@@ -288,6 +288,10 @@ function proofPorts({
     setChain: async (after) => textOf(await proofs.sets(after)),
     finalityProof: (id, wanted, pace) => proofs.finality(id, wanted, pace),
     positionProofs: (positions, pace) => proofs.positions(positions, pace),
+    provenPosition: async (proof, height) =>
+      height > replica.head.state.height
+        ? undefined
+        : provenPosition(proof, genesis, await validatorSetView(store, height)),
     namespaceProof: (namespace, range, pace) => proofs.namespace(namespace, range, pace),
     selectionProof: (selection, range, pace) => proofs.selection(selection, range, namespaces, pace),
     spanProof: (namespace, range, pace) => proofs.spans(namespace, range, namespaces, pace),
