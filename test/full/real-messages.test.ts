@@ -37,7 +37,15 @@ test('1,582 real messages spread over four nodes at once are final on all, in on
 
 /** Sends as a user does, with `diseq send --hex -`. Returns the printed ids. */
 async function send(t: TestContext, node: NodeProcess, messages: readonly string[]): Promise<string[]> {
-  const child = spawn(t, process.execPath, [commandFile, 'send', '--hex', '--node', node.url, '-'])
+  const child = spawn(t, process.execPath, [
+    commandFile,
+    'send',
+    '--hex',
+    '--repeats-are-retries',
+    '--node',
+    node.url,
+    '-',
+  ])
   child.process.stdin?.end(`${messages.join('\n')}\n`)
   assert.equal(await child.ended, 0, child.err)
   return child.out.split('\n').filter((line) => line !== '')

@@ -169,7 +169,9 @@ async function launchAndRepair(t: TestContext, cluster: Sandbox): Promise<void> 
     /token/,
   )
   await cluster.follow(page, 'Accounts and settings')
-  await cluster.until(`diseq send --node ${url} --token-file app.token --namespace app/a --wait first`)
+  await cluster.until(
+    `diseq send --node ${url} --token-file app.token --namespace app/a --wait --repeats-are-retries first`,
+  )
   const endLoad = startLoad(t, cluster, url)
   await cluster.follow(page, 'Back up')
 
@@ -226,7 +228,9 @@ async function upgrade(t: TestContext, cluster: Sandbox): Promise<void> {
   await launch(cluster)
   await cluster.follow(page, 'Accounts and settings')
   const url = await apiOf(cluster)
-  await cluster.until(`diseq send --node ${url} --token-file app.token --namespace app/a --wait first`)
+  await cluster.until(
+    `diseq send --node ${url} --token-file app.token --namespace app/a --wait --repeats-are-retries first`,
+  )
   const endLoad = startLoad(t, cluster, url)
   const images = "kubectl get pods -o 'jsonpath={.items[*].spec.containers[0].image}'"
 

@@ -64,22 +64,22 @@ test('a validator is checked and migrated, and its standby takes over', {
   }
 
   await follow('join', 'Launch an open network')
-  await old.until('diseq send --wait launched')
+  await old.until('diseq send --wait --repeats-are-retries launched')
   await follow('repair', 'A damaged database', { dan: 'anna' })
-  await old.until('diseq send --wait rebuilt')
+  await old.until('diseq send --wait --repeats-are-retries rebuilt')
   await follow('pruning', 'Enabling eras')
   await follow('pruning', 'Pruning')
-  await old.until('diseq send --wait pruning')
+  await old.until('diseq send --wait --repeats-are-retries pruning')
 
   await follow('migration', '')
   await old.type('[ ! -e /var/lib/moved/diseq ]; ! systemctl start diseq')
-  await moved.until('diseq send --wait migrated')
+  await moved.until('diseq send --wait --repeats-are-retries migrated')
 
   await follow('signer', 'On the same machine', { anna: 'new-machine' })
-  await moved.until('diseq send --wait signer')
+  await moved.until('diseq send --wait --repeats-are-retries signer')
   await follow('signer', 'A standby on another machine', { anna: 'new-machine' })
   await moved.type('systemctl stop diseq')
-  await spare.until('diseq send --wait standby')
+  await spare.until('diseq send --wait --repeats-are-retries standby')
   await spare.type(
     // The chain also has change requests, which are not text.
     'diseq follow --from 1 --to latest --raw || [ $? = 1 ]',

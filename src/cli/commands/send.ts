@@ -1,6 +1,7 @@
 // `diseq send`: submits messages from the arguments, or one from each line of standard input.
 import { randomInt } from 'node:crypto'
 import { type Command, Option } from 'commander'
+import { abandonSends } from '../../client/client.ts'
 import type { ClientError, MessageState, OutgoingMessage } from '../../client/index.ts'
 import {
   addNode,
@@ -19,8 +20,8 @@ import { addHomeOfNode } from '../home-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { arrivalsOf, groupsOf, requireNamespace } from './send/message-input.ts'
-import { Named, RetryingClient } from './send/retrying-client.ts'
-import { Tally } from './send/tally.ts'
+import { RetryingClient } from './send/retrying-client.ts'
+import { Named, Tally } from './send/tally.ts'
 
 interface Options extends CommonOptions {
   readonly node?: string | readonly string[]
@@ -32,6 +33,7 @@ interface Options extends CommonOptions {
   readonly wait?: true
   readonly waitTimeout: number
   readonly unique?: true
+  readonly repeatsAreRetries?: true
   readonly timestamp?: number
   readonly expiresAt?: number
   readonly sign?: string
@@ -76,7 +78,10 @@ export function addSendCommand(program: Command, context: Context): void {
       'send this file\'s raw bytes as one message, or standard input with "-" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
-    .option('--wait', 'wait until the messages are final, and print their positions: id, height, index')
+    .option(
+      '--wait',
+      'wait until the messages are final, and print their positions: id, height, index; with a genesis file or a home, these are proven',
+    )
     .option(
       '--wait-timeout <seconds>',
       'with --wait: stop waiting after this long; the messages remain accepted',
@@ -88,7 +93,13 @@ export function addSendCommand(program: Command, context: Context): void {
       'a 32-bit nonce that is part of the message (default: 0)',
       integerOption({ min: 0, max: u32Max }),
     )
-    .option('--unique', 'do not deduplicate identical messages: give each its own --timestamp')
+    .option('--unique', 'identical messages are separate events: give each its own --timestamp')
+    .addOption(
+      new Option(
+        '--repeats-are-retries',
+        'identical messages are retries: sequence only the first, and succeed. Otherwise a repeat without a timestamp is an error',
+      ).conflicts('unique'),
+    )
     .option(
       '--expires-at <height>',
       'the last height whose block may include them',
@@ -131,16 +142,17 @@ async function send(data: readonly string[], options: Options, context: Context)
   const { fanout = 1, sign } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
-  const genesisHash = options.genesis === undefined ? undefined : readTrust(options.genesis).genesis.hash
+  const isSealed = (options.opensAt ?? options.seller) !== undefined
+  const trust = options.genesis === undefined ? undefined : readTrust(options.genesis)
   const client = new RetryingClient({
     nodes,
     fanout,
-    genesisHash,
     isSpread: options.spread === true,
-    repeatsAreRetries: true,
+    repeatsAreRetries: options.repeatsAreRetries === true,
+    // A sealed message gets a proof of its own, which also shows whether it counts.
+    ...(isSealed ? { genesisHash: trust?.genesis.hash } : trust && { trust }),
   })
   const toMessage = messageMaker(options)
-  const isSealed = (options.opensAt ?? options.seller) !== undefined
   const tally = new Tally({ isOfLines: data[0] === '-', goal: options.wait ? 'final' : 'accepted' })
   async function* arrivals(): AsyncGenerator<readonly OutgoingMessage[]> {
     const sources = { data, files: options.file ?? [], isHex: options.hex === true }
@@ -193,6 +205,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   } finally {
     endNotes()
     endWatch()
+    abandonSends(client)
   }
   if (count === 0) throw new UsageError('no messages on standard input; nothing was sent')
   if (count >= manyMessages)

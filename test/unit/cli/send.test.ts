@@ -4,10 +4,16 @@ import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { fetchOf } from '../../support/chain-node.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const run = (node: FakeNode, test: TestContext, ...args: string[]) => pipe(node, test, [], ...args)
 
-async function pipe(node: FakeNode, test: TestContext, chunks: Iterable<Uint8Array>, ...args: string[]) {
+async function pipe(
+  node: FakeNode,
+  test: TestContext,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  ...args: string[]
+) {
   const fetch = fetchOf({ 'http://127.0.0.1:8080': node })
   const mocked = test.mock.method(globalThis, 'fetch', fetch)
   const out: string[] = []
@@ -26,15 +32,32 @@ async function pipe(node: FakeNode, test: TestContext, chunks: Iterable<Uint8Arr
   return { code, out, err: err.join('\n') }
 }
 
-test('says which messages were sent before, and sends equal ones on purpose', async (t) => {
+test('a repeat fails, and the error says what was stored and names both remedies', async (t) => {
   const node = new FakeNode()
-  const twice = await run(node, t, 'add 5', 'add 5', '--json')
+  const twice = await run(node, t, 'add 5', 'add 5')
+  assert.match(
+    twice.err,
+    /^diseq: duplicate: message 2 is .* Nothing was stored\. .*--unique.*--repeats-are-retries$/,
+  )
+  assert.deepEqual([twice.code, node.submissions.length], [1, 0])
+  await run(node, t, 'b')
+  const lines = Array.from({ length: 502 }, (_, at) => (at === 500 ? 'b' : at))
+  for (const stored of ['Stored only the first 500 lines, and line 502.', 'Nothing was stored.']) {
+    const { code, err } = await pipe(node, t, [Buffer.from(`${lines.join('\n')}\n`)], '-')
+    assert(code === 1 && err.includes(stored), err)
+    assert.match(err, stored.startsWith('Stored') ? /duplicate: line 501 is/ : /duplicate: lines 1, 2, /)
+  }
+})
+
+test('says which retries were sent before, and sends equal messages on purpose', async (t) => {
+  const node = new FakeNode()
+  const twice = await run(node, t, 'add 5', 'add 5', '--json', '--repeats-are-retries')
   assert.deepEqual(
     [twice.code, twice.out.map((line) => JSON.parse(line).isDuplicate)],
     [0, [undefined, true]],
   )
   assert.match(twice.err, /^diseq: duplicate, sequenced only once: message 2 /)
-  assert.match((await run(node, t, 'add 7', 'add 5')).err, /: message 2 /)
+  assert.match((await run(node, t, 'add 7', 'add 5', '--repeats-are-retries')).err, /: message 2 /)
   const unique = await run(node, t, '--unique', 'add 5', 'add 5')
   assert.deepEqual([new Set(unique.out).size, unique.err], [2, ''])
   assert.equal(node.pool({}).messageCount, 4)
@@ -110,7 +133,12 @@ test('a pipe whose node fails does not claim to know the fate of the last reques
   const accept = node.submitMessages.bind(node)
   node.submitMessages = (...args) =>
     node.submissions.length === 0 ? accept(...args) : Promise.reject(new Error('broken'))
-  const { code, err } = await pipe(node, t, [Buffer.from('one\ntwo\n'), Buffer.from('three\n')], '-')
+  async function* chunks() {
+    yield Buffer.from('one\ntwo\n')
+    await waitFor('the first request is stored', () => node.submissions.length > 0)
+    yield Buffer.from('three\n')
+  }
+  const { code, err } = await pipe(node, t, chunks(), '-')
   assert.equal(code, 1)
   assert.match(err, /2 messages accepted, and others may become final; /)
 })

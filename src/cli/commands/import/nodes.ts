@@ -1,4 +1,5 @@
 // An import's access to the nodes, none of which it trusts.
+import { abandonSends } from '../../../client/client.ts'
 import { searchBlocks } from '../../../client/consumer/delivery.ts'
 import { anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
 import { consume } from '../../../client/consumer/index.ts'
@@ -102,6 +103,8 @@ export class Nodes implements Chain {
       for await (const states of this.#client.sendMany(groupsOf([messages]), dated))
         yield states.map(positionOf)
     } catch (error) {
+      // The next batch must not queue behind this one.
+      abandonSends(this.#client)
       throw error instanceof ClientError && isPruned(error) ? prunedFailure(since) : error
     }
   }

@@ -1,14 +1,10 @@
 // A client that does not lose message ids when the wait for finality fails: accepted messages that are not final in
 // time are returned as pending.
 import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../client/index.ts'
-import { plural } from '../../format.ts'
 import { RejectedMessage } from './message-input.ts'
 
 type Group = readonly OutgoingMessage[]
 type SendOptions = NonNullable<Parameters<Client['send']>[1]>
-
-/** Maximum number of ids or positions listed in one note. */
-const namedMax = 5
 
 export class RetryingClient extends Client {
   /** The error of the first failed wait. From then on the client still sends messages, but no longer waits for
@@ -25,7 +21,8 @@ export class RetryingClient extends Client {
         this.failure === undefined ? options : { ...options, isFinalAwaited: false },
       )
     } catch (error) {
-      if (!(error instanceof ClientError) || error.ids === undefined) throw error
+      if (!(error instanceof ClientError) || error.ids === undefined || error.code === 'duplicate')
+        throw error
       this.failure ??= error
       return error.ids.map((id) => ({ id, state: 'pending' }))
     }
@@ -61,25 +58,5 @@ export class RetryingClient extends Client {
       // Only the request was too large, for a proxy.
       throw error
     }
-  }
-}
-
-/** Counts names and keeps the first few, for a summary such as "a, b and 7 others". */
-export class Named {
-  readonly #names: string[] = []
-  #count = 0
-
-  get count(): number {
-    return this.#count
-  }
-
-  add(name: string): void {
-    this.#count += 1
-    if (this.#names.length < namedMax) this.#names.push(name)
-  }
-
-  toString(): string {
-    const more = this.#count - this.#names.length
-    return `${this.#names.join(', ')}${more > 0 ? ` and ${plural(more, 'other')}` : ''}`
   }
 }

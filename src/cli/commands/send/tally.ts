@@ -1,8 +1,12 @@
 // Counts how far `diseq send` has got, for a run that stops early. It names no line at which to resume: a node may hold
 // later lines, which another run would send a second time.
+import { ClientError } from '../../../client/index.ts'
 import { exitCodes, explain, Failure, UsageError } from '../../errors.ts'
 import { plural } from '../../format.ts'
 import { RejectedMessage } from './message-input.ts'
+
+/** Maximum number of ids or positions listed in one note. */
+const namedMax = 5
 
 interface Options {
   /** Whether the messages are the lines of standard input. */
@@ -50,6 +54,7 @@ export class Tally {
 
   /** Adds the line at fault, and the summary, to the error that stopped the run. */
   explain(error: unknown): unknown {
+    if (error instanceof ClientError && error.code === 'duplicate') return this.#explainRepeats(error)
     const cause = error instanceof RejectedMessage ? error.cause : error
     const hasLine = error instanceof RejectedMessage && this.#options.isOfLines
     const { summary } = this
@@ -58,5 +63,46 @@ export class Tally {
     const located = hasLine ? `standard input, line ${this.#counts.reported + 1}: ${why}` : why
     const text = summary === undefined ? located : `${located.replace(/\.$/, '')}. ${summary}`
     return new (exitCode === exitCodes.wrongUsage ? UsageError : Failure)(text, { cause })
+  }
+
+  /** The client counts from 0, and from the first message that has no result. */
+  #explainRepeats(cause: ClientError): Failure {
+    const { reported } = this.#counts
+    const noun = this.#options.isOfLines ? 'line' : 'message'
+    const list = (indexes: readonly number[]) => {
+      const named = new Named()
+      for (const index of indexes) named.add(String(reported + index + 1))
+      return `${noun}${named.count === 1 ? '' : 's'} ${named}`
+    }
+    const { duplicates = [], stored = [] } = cause
+    const parts = [
+      ...(reported > 0 ? [`the first ${plural(reported, noun)}`] : []),
+      ...(stored.length > 0 ? [list(stored)] : []),
+    ]
+    const outcome = parts.length === 0 ? 'Nothing was stored' : `Stored only ${parts.join(', and ')}`
+    return new Failure(
+      `duplicate: ${list(duplicates)} ${duplicates.length === 1 ? 'is' : 'are'} identical to an earlier message. ${outcome}. To send a repeat as a new message, pass --unique; if it is a retry, pass --repeats-are-retries`,
+      { cause },
+    )
+  }
+}
+
+/** Counts names and keeps the first few, for a summary such as "a, b and 7 others". */
+export class Named {
+  readonly #names: string[] = []
+  #count = 0
+
+  get count(): number {
+    return this.#count
+  }
+
+  add(name: string): void {
+    this.#count += 1
+    if (this.#names.length < namedMax) this.#names.push(name)
+  }
+
+  toString(): string {
+    const more = this.#count - this.#names.length
+    return `${this.#names.join(', ')}${more > 0 ? ` and ${plural(more, 'other')}` : ''}`
   }
 }
