@@ -2,19 +2,20 @@
 
 import json
 import re
+import sqlite3
 import threading
+from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from sqlite3 import Connection
 from urllib.parse import parse_qsl, urlsplit
 from urllib.request import urlopen
 
 import diseq
 
-STATUS_OF_CODE = {'expired': 410, 'key-conflict': 422}
+STATUS_OF_CODE = {'key-conflict': 422}
 USAGE = 'expected PUT /members?key=KEY or /payments/EUR?key=KEY, or GET /, /digest?number=N or /compare?with=URL'
 
 
-def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler) -> tuple[int, str]:
+def respond(replica: diseq.Replica, file: str, http: BaseHTTPRequestHandler) -> tuple[int, str]:
     # http.server leaves framing to the handler. The start of a payment can be a valid, smaller payment.
     length = http.headers.get('content-length', '0' if http.command == 'GET' else '').strip()
     if not length.isdecimal():
@@ -27,7 +28,7 @@ def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler
         return 200, replica.submit(diseq.Message(body, f'ledger{url.path}'), key=query['key'])
     if route == 'GET /':
         replica.caught_up(timeout=5)
-        with replica.lock:
+        with closing(sqlite3.connect(file)) as db:
             rows = db.execute('SELECT * FROM balances ORDER BY currency, name').fetchall()
         return 200, '\n'.join(' '.join(map(str, row)) for row in rows)
     if route == 'GET /digest' and query.get('number', '').isdecimal():
@@ -38,11 +39,11 @@ def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler
     return 400, USAGE
 
 
-def serve(replica: diseq.Replica, db: Connection, port: int) -> None:
+def serve(replica: diseq.Replica, file: str, port: int) -> None:
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             try:
-                status, text = respond(replica, db, self)
+                status, text = respond(replica, file, self)
             except diseq.Error as error:
                 status, text = STATUS_OF_CODE.get(error.code, 413 if error.status == 413 else 503), str(error)
             except (OSError, ValueError) as error:

@@ -6,7 +6,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { buffer } from 'node:stream/consumers'
 import type { ClientError, Replica } from 'diseq'
 
-const statusOfCode: Record<string, number> = { expired: 410, 'key-conflict': 422 }
+const statusOfCode: Record<string, number> = { 'key-conflict': 422 }
 
 async function respond(
   replica: Replica<string>,

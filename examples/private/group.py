@@ -52,12 +52,10 @@ class Group:
         return self._keys[key_id]
 
     def submit(self, replica: Replica, db: Connection, sender: str, request: str, note: str) -> object:
-        """A retry after a rotation conflicts with the stored request, until it is encrypted with that request's key."""
+        """A retry after a rotation conflicts with the first request, until it is encrypted with that request's key."""
         failure: Exception = LookupError('no key is in force yet; every member must confirm one')
         plain = json.dumps(note, ensure_ascii=False).encode()
-        with replica.lock:
-            ids = key_ids(db)
-        for key_id in ids:
+        for key_id in key_ids(db):
             token = encrypt(self.key(key_id), f'{sender} {NAMESPACE}', request, plain)
             try:
                 return replica.submit(Message(token.encode(), NAMESPACE), key=request)

@@ -56,7 +56,7 @@ export class Group {
     return key
   }
 
-  /** A retry after a rotation conflicts with the stored request, until it is encrypted with that request's key. */
+  /** A retry after a rotation conflicts with the first request, until it is encrypted with that request's key. */
   async submit(
     {
       replica,

@@ -30,14 +30,14 @@ nodes = args.node or os.environ.get('DISEQ_NODE') or 'http://127.0.0.1:8080'
 client = diseq.Client(nodes, trust=diseq.Trust(args.genesis), token_file=args.token_file)
 secrets = Path(f'{args.company}.secrets')
 group = Group(secrets)
-db = sqlite3.connect(args.db or f'{args.company}-private.sqlite', check_same_thread=False)
+db = sqlite3.connect(args.db or f'{args.company}-private.sqlite')
 with diseq.replicate(
     client,
     db,
     namespaces=[NAMESPACE],
     first=args.first,
-    strict=True,
-    init=lambda _: init(db, re.findall('[0-9a-f]{64}', Path('group.txt').read_text('utf-8'))),
+    owner=lambda _, sender: sender,
+    init=lambda db: init(db, re.findall('[0-9a-f]{64}', Path('group.txt').read_text('utf-8'))),
     apply=group.apply,
     sender=sender,
 ) as replica:
@@ -51,6 +51,5 @@ with diseq.replicate(
     elif args.command == 'send':
         print(group.submit(replica, db, sender.public_key, *args.words))
     else:
-        with replica.lock:
-            for row in db.execute('SELECT number, note FROM notes ORDER BY number'):
-                print(*row)
+        for row in db.execute('SELECT number, note FROM notes ORDER BY number'):
+            print(*row)

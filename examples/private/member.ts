@@ -36,7 +36,7 @@ const db = new DatabaseSync(values.db ?? `${company}-private.sqlite`)
 const replica = replicate(diseq, db, {
   namespaces: [namespace],
   from: Number(values.from),
-  strict: true,
+  owner: (_, sender) => sender,
   init: (db) => init(db, readFileSync('group.txt', 'utf8').match(/[0-9a-f]{64}/g) ?? []),
   apply: (db, entry) => group.apply(db, entry),
 })

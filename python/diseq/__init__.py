@@ -21,8 +21,8 @@ from ._json import read_json
 from ._messages import Message, Position, Sent
 from ._replica import AsyncReplica, Replica, replicate
 from ._replica_core import Comparison, ReplicaStatus
+from ._replica_queries import Applied
 from ._replica_sql import ReplicaError
-from ._replica_store import Applied
 from ._signing import Sender
 from ._table_digest import digest_tables
 from ._verify import Trust

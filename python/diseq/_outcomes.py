@@ -1,4 +1,4 @@
-"""The canonical form of outcomes, and their running digest (docs/guides/replicated-application.md)."""
+"""The canonical form of outcomes, and their running digest (docs/reference/replica-formats.md)."""
 
 import hashlib
 import json
@@ -21,19 +21,18 @@ def next_digest(digest: bytes, message_id: str, canonical: str) -> bytes:
     return hashlib.sha256(digest + bytes.fromhex(message_id) + canonical.encode()).digest()
 
 
-def canonical_json(value: object, may_round: bool = False) -> str:
+def canonical_json(value: object) -> str:
     """RFC 8785, with lone surrogates escaped. Raises TypeError for anything that is not an outcome.
 
-    With `may_round`, a larger integer becomes the nearest double, as in TypeScript.
+    An integer beyond ±(2**53 - 1) becomes the nearest double, as in TypeScript.
     """
     if value is None or isinstance(value, bool):
         return _quoted(value)
     if isinstance(value, str):
         return _string(value)
-    # TypeScript would round a larger integer.
     if isinstance(value, int) and abs(value) <= _MAX_INTEGER:
         return int.__repr__(value)
-    if isinstance(value, int) and may_round:
+    if isinstance(value, int):
         return _number(float(value))
     if isinstance(value, float) and math.isfinite(value):
         return _number(value)
@@ -41,15 +40,14 @@ def canonical_json(value: object, may_round: bool = False) -> str:
     members = []
     if isinstance(value, list | tuple):
         for each in value:
-            members.append(canonical_json(each, may_round))
+            members.append(canonical_json(each))
         return '[' + ','.join(members) + ']'
     if isinstance(value, dict) and all(isinstance(key, str) for key in value):
         for key in sorted(value, key=_code_units):
-            members.append(f'{_string(key)}:{canonical_json(value[key], may_round)}')
+            members.append(f'{_string(key)}:{canonical_json(value[key])}')
         return '{' + ','.join(members) + '}'
     raise TypeError(
-        'an outcome must be JSON, with str keys, finite floats and integers within ±(2**53 - 1), '
-        f'but it contains an invalid {type(value).__name__}'
+        f'an outcome must be JSON, with str keys and finite floats, but it contains an invalid {type(value).__name__}'
     )
 
 

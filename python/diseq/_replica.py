@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import json
 import math
 import threading
@@ -18,19 +19,22 @@ from ._async_client import AsyncClient
 from ._async_iterator import AsyncResumableIterator
 from ._background import interrupted_by
 from ._client import Client
-from ._delivery import Search
 from ._errors import AbortedError, Error, aborted
-from ._items import Item
+from ._items import Entry, Item, Progress
 from ._messages import Message
 from ._outcomes import Outcome
-from ._replica_core import Comparison, Deadline, ReplicaCore, busy_pause
+from ._replica_connections import Open
+from ._replica_core import WAKE_SECONDS, Comparison, Deadline, ReplicaCore, busy_pause
+from ._replica_queries import Applied
+from ._replica_requests import Request, missing_owner, note_fate
+from ._replica_rules import Apply, Init, Owner, Program
 from ._replica_sql import BUSY_TIMEOUT_MS
-from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
-from ._replica_store import Application, Applied, Apply, Init
+from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
+from ._replica_store import Application
 from ._signing import Sender
 from ._tasks import Work
 from ._verifier.iterators import ResumableIterator
-from ._verifier.tasks import stop, with_timeout
+from ._verifier.tasks import in_thread, stop, with_timeout
 
 if TYPE_CHECKING:
     import sqlite3
@@ -43,7 +47,7 @@ class Replica(ReplicaCore):
     """Applies messages in a thread of its own. Any thread may call its methods. Durations are in seconds."""
 
     def _run(self, client: Client) -> None:
-        self._client, self._changes = client, threading.Condition(self.lock)
+        self._client, self._change = client, threading.Event()
         with self._contact.of_new_consumer():
             items = client.consume(**self._range)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
@@ -55,11 +59,12 @@ class Replica(ReplicaCore):
         self.close()
 
     def close(self) -> None:
-        """Stops using the database. The client and the connection stay open."""
-        with self._using():
-            self._is_released = True
-            self._stop()
-            self._changes.notify_all()
+        """Waits for a running `apply`, and closes the replica's own connections. The client and `db` stay open."""
+        self._require_same_process()
+        self._is_released = True
+        self._stop()
+        self._notify()
+        self._close_if_stopped(patience=-1)
 
     def join(self) -> None:
         """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""
@@ -70,39 +75,47 @@ class Replica(ReplicaCore):
         self._until(lambda: self._is_caught_up() or None, Deadline(timeout, 'the replica has not caught up'))
 
     def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
-        """Signs the message once for this key, sends it, and returns this replica's outcome.
+        """Sends the request unless its key is known, and returns the outcome of the first message with that key.
 
-        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
-        `pruned` if it may have been applied, and its outcome is gone. After any other error, or a crash, repeat the
-        call with the same key.
+        Raises ReplicaError `key-conflict` if that message has other content, and `pruned` if its outcome is gone;
+        `expired` after the message's `expires_at`; `outdated` at version 0. After any other error, or a crash, repeat
+        the call with the same key.
         """
         deadline = Deadline(timeout, f'the request {key!r} has no outcome')
-        steps, result = self._submission(message, key), None
-        while not isinstance(step := _next_step(steps, result), str):
-            result = self._perform(step, deadline)
+        steps, result = Request(self._host, message, key).steps(), None
+        try:
+            while not isinstance(step := _next_step(steps, result), str):
+                result = self._perform(step, deadline)
+        except Error as error:
+            note_fate(error)
+            raise
         return json.loads(step)
 
     def compare(self, other: Callable[[int], Mapping[str, Any]]) -> Comparison:
-        """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
+        """Compares two replicas' tables, or finds the first message at which their outcomes differ.
+
+        `other(number)` gets the other's `digest(number)`.
+        """
         steps, answer = self._bisection(), None
-        while not isinstance(step := _next_step(steps, answer), Comparison):
+        while not isinstance(step := _next_step(steps, answer), tuple):
             answer = other(step)
-        return step
+        return self._compare_tables(*step)
 
     def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> Generator[Applied, None, None]:
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
-        Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
-        arrives for `timeout`, or the error that has stopped the replica. The next call continues with the same outcome.
+        Omits repeated requests, and ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone,
+        WaitTimeoutError if none arrives for `timeout`, or the error that has stopped the replica. The next call
+        continues with the same outcome.
         """
         return ResumableIterator(self._outcomes_reader(self._until, after, timeout))
 
     def prune(self, before: datetime) -> None:
-        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
+        """Deletes the outcomes of blocks before this time, except the last. Their keys stay, and raise `pruned`.
 
         Raises WaitTimeoutError if the database stays locked for 60 s.
         """
-        for seconds in self._pruning(before):
+        for seconds in self._pruning(before, WAKE_SECONDS):
             time.sleep(seconds)
 
     def _perform(self, step: Step, deadline: Deadline) -> object:
@@ -119,10 +132,10 @@ class Replica(ReplicaCore):
                         return self._client.wait(sent, timeout=deadline.left())
                 except Error as error:
                     return error
-            case Reread(message_id, blocks):
-                consume = partial(self._client.consume, namespaces=self._names, first=blocks.start)
-                with interrupted_by(check := partial(self._require_time, deadline)):
-                    return Search({message_id}, blocks[-1]).read(consume, check)
+            case OwnerOf(sender):
+                while not (found := self._unless_applying(partial(self._store.owner_of, sender), 0.05)):
+                    deadline.left()
+                return found[0]
             case Latest(cursor):
                 with interrupted_by(partial(self._require_time, deadline)):
                     items = self._client.consume(namespaces=self._names, cursor=cursor, last='latest')
@@ -138,45 +151,54 @@ class Replica(ReplicaCore):
     def _follow(self, items: Generator[Item, None, None]) -> None:
         try:
             self._require_shared_connection()
-            with interrupted_by(self._require_running), closing(items):
+            with interrupted_by(self._while_idle), closing(items):
                 for item in items:
-                    while not self._take(item):
-                        time.sleep(busy_pause(self._busy_count))
-                    if not self._page:
-                        with self.lock:
-                            self._changes.notify_all()
+                    if isinstance(item, Entry):
+                        self._page.append(item)
+                    elif isinstance(item, Progress):
+                        self._apply_page(item)
         except BaseException as error:
             self._stop_with_client()
             self._stop(error)
-        with self.lock:
-            self._stop()
-            self._changes.notify_all()
+        self._stop()
+        self._close_if_stopped()
+        self._notify()
+
+    def _while_idle(self) -> None:
+        self._require_running()
+        self._retry_checkpoint()
+
+    def _apply_page(self, end: Progress) -> None:
+        self._start_page(end)
+        while not self._commit(end):
+            time.sleep(busy_pause(self._busy_count))
+        if self._needs_latest_height(end):
+            self._notify()
+            with closing(self._client.consume(namespaces=self._names, first='latest')) as items:
+                self._latest_height = next((item.height for item in items), 0)
+        self._end_page(end)
+        self._notify()
+
+    def _notify(self) -> None:
+        change, self._change = self._change, threading.Event()
+        change.set()
 
     def _abort_if_stopped(self) -> None:
         """Raises a new error, because `send` records the fate of its message on it."""
-        if self._end is not None:
+        if self._ends:
             raise aborted()
 
-    def _require_shared_connection(self) -> None:
-        import sqlite3
-
-        with self.lock:
-            self._require_running()
-            try:
-                self._store.position()
-            except sqlite3.ProgrammingError as error:
-                raise ValueError('db: expected an open connection with check_same_thread=False') from error
-
     def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
-        with self._using():
-            attempts = count(1)
-            while isinstance(found := self._poll(find, deadline, attempts), Pause):
-                self._changes.wait(found.seconds)
-            return found
+        # The event is taken before each poll, so that no change is missed in between.
+        attempts, change = count(1), self._change
+        while isinstance(found := self._poll(find, deadline, attempts), Pause):
+            change.wait(found.seconds)
+            change = self._change
+        return found
 
 
 class AsyncReplica(ReplicaCore):
-    """Applies messages in a task. No transaction spans an `await`, so other tasks may read the same connection."""
+    """Reads messages in a task, and applies them in a thread, unless the database is in memory."""
 
     def _run(self, client: AsyncClient) -> None:
         self._client, self._change = client, asyncio.Event()
@@ -185,6 +207,7 @@ class AsyncReplica(ReplicaCore):
             items = client.consume(**self._range)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
         self._task.add_done_callback(self._stop_with_task)
+        self._while_idle()
 
     async def __aenter__(self) -> AsyncReplica:
         return self
@@ -193,7 +216,7 @@ class AsyncReplica(ReplicaCore):
         await self.close()
 
     async def close(self) -> None:
-        """Stops using the database. The client and the connection stay open."""
+        """Waits for a running `apply`, and closes the replica's own connections. The client and `db` stay open."""
         self._is_released = True
         self._stop()
         self._notify()
@@ -202,6 +225,8 @@ class AsyncReplica(ReplicaCore):
         if self._prunings:
             await asyncio.wait(self._prunings, timeout=BUSY_TIMEOUT_MS / 1_000)
             await stop(list(self._prunings))
+        if not self._connections.is_closed:
+            await self._off_loop(partial(self._close_if_stopped, patience=-1))
 
     async def join(self) -> None:
         """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""
@@ -212,39 +237,47 @@ class AsyncReplica(ReplicaCore):
         await self._until(lambda: self._is_caught_up() or None, Deadline(timeout, 'the replica has not caught up'))
 
     async def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
-        """Signs the message once for this key, sends it, and returns this replica's outcome.
+        """Sends the request unless its key is known, and returns the outcome of the first message with that key.
 
-        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
-        `pruned` if it may have been applied, and its outcome is gone. After any other error, or a crash, repeat the
-        call with the same key.
+        Raises ReplicaError `key-conflict` if that message has other content, and `pruned` if its outcome is gone;
+        `expired` after the message's `expires_at`; `outdated` at version 0. After any other error, or a crash, repeat
+        the call with the same key.
         """
         deadline = Deadline(timeout, f'the request {key!r} has no outcome')
-        steps, result = self._submission(message, key), None
-        while not isinstance(step := _next_step(steps, result), str):
-            result = await self._perform(step, deadline)
+        steps, result = Request(self._host, message, key).steps(), None
+        try:
+            while not isinstance(step := _next_step(steps, result), str):
+                result = await self._perform(step, deadline)
+        except Error as error:
+            note_fate(error)
+            raise
         return json.loads(step)
 
     async def compare(self, other: Callable[[int], Awaitable[Mapping[str, Any]]]) -> Comparison:
-        """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
+        """Compares two replicas' tables, or finds the first message at which their outcomes differ.
+
+        `other(number)` gets the other's `digest(number)`.
+        """
         steps, answer = self._bisection(), None
-        while not isinstance(step := _next_step(steps, answer), Comparison):
+        while not isinstance(step := _next_step(steps, answer), tuple):
             answer = await other(step)
-        return step
+        return await self._off_loop(partial(self._compare_tables, *step))
 
     def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> AsyncGenerator[Applied, None]:
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
-        Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
-        arrives for `timeout`, or the error that has stopped the replica. The next call continues with the same outcome.
+        Omits repeated requests, and ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone,
+        WaitTimeoutError if none arrives for `timeout`, or the error that has stopped the replica. The next call
+        continues with the same outcome.
         """
         return AsyncResumableIterator(self._outcomes_reader(self._until, after, timeout))
 
     def prune(self, before: datetime) -> asyncio.Future[None]:
-        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
+        """Deletes the outcomes of blocks before this time, except the last. Their keys stay, and raise `pruned`.
 
         Raises WaitTimeoutError if the database stays locked for 60 s.
         """
-        loop, pauses = self._task.get_loop(), self._pruning(before)
+        loop, pauses = self._task.get_loop(), self._pruning(before, 0)
         # The first attempt is made at once, for callers that do not await. Those in another thread cannot.
         for seconds in pauses:
             if _is_running_on(loop):
@@ -269,9 +302,12 @@ class AsyncReplica(ReplicaCore):
                     return await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
                 except Error as error:
                     return error
-            case Reread(message_id, blocks):
-                consume = partial(self._client.consume, namespaces=self._names, first=blocks.start)
-                return await self._unless_stopped(Search({message_id}, blocks[-1]).read_async(consume), deadline)
+            case OwnerOf(sender):
+                ask = partial(self._unless_applying, partial(self._store.owner_of, sender))
+                found = ask(0)
+                while not found:
+                    found = await self._off_loop(partial(ask, min(deadline.left(), 0.05)))
+                return found[0]
             case Latest():
                 return await self._unless_stopped(self._latest(step), deadline)
             case Pause(seconds):
@@ -286,20 +322,44 @@ class AsyncReplica(ReplicaCore):
         try:
             async with aclosing(items):
                 self._require_running()
+                await self._off_loop(self._require_shared_connection)
                 async for item in items:
-                    while not self._take(item):
-                        await asyncio.sleep(busy_pause(self._busy_count))
-                    if not self._page:
-                        self._notify()
+                    if isinstance(item, Entry):
+                        self._page.append(item)
+                    elif isinstance(item, Progress):
+                        await self._apply_page(item)
         except Exception as error:
             self._stop_with_client()
             self._stop(error)
         self._stop()
 
+    async def _apply_page(self, end: Progress) -> None:
+        self._start_page(end)
+        while not await self._off_loop(partial(self._commit, end)):
+            await asyncio.sleep(busy_pause(self._busy_count))
+        if self._needs_latest_height(end):
+            self._notify()
+            async with aclosing(self._client.consume(namespaces=self._names, first='latest')) as items:
+                item = await anext(items, None)
+                self._latest_height = item.height if item else 0
+        self._end_page(end)
+        self._notify()
+
+    def _while_idle(self) -> None:
+        if not self._ends:
+            self._retry_checkpoint()
+            self._task.get_loop().call_later(WAKE_SECONDS, self._while_idle)
+
+    async def _off_loop(self, work: Callable[[], T]) -> T:
+        """A database in memory has only the program's connection, which belongs to the event loop's thread."""
+        result: T = work() if self._connections.is_in_memory else await in_thread(work)
+        return result
+
     def _stop_with_task(self, _: asyncio.Task[None]) -> None:
         """If something other than `close` has ended the task, a waiting call must not take that for the regular end."""
         self._stop_with_client()
         self._stop(AbortedError("the replica's task was cancelled, or its event loop has ended", code='aborted'))
+        self._close_if_stopped()
         self._notify()
 
     async def _unless_stopped(self, work: Work[T], deadline: Deadline | None = None) -> T:
@@ -353,6 +413,9 @@ def replicate(
     namespaces: Sequence[str],
     apply: Apply,
     init: Init | None = None,
+    owner: Owner | None = None,
+    version: int | None = None,
+    open: Open | None = None,
     sender: Sender | None = None,
     first: int = 1,
     last: int | None = None,
@@ -366,6 +429,9 @@ def replicate(
     namespaces: Sequence[str],
     apply: Apply,
     init: Init | None = None,
+    owner: Owner | None = None,
+    version: int | None = None,
+    open: Open | None = None,
     sender: Sender | None = None,
     first: int = 1,
     last: int | None = None,
@@ -378,21 +444,32 @@ def replicate(
     namespaces: Sequence[str],
     apply: Apply,
     init: Init | None = None,
+    owner: Owner | None = None,
+    version: int | None = None,
+    open: Open | None = None,
     sender: Sender | None = None,
     first: int = 1,
     last: int | None = None,
     strict: bool | None = None,
 ) -> Replica | AsyncReplica:
-    """Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
+    """Starts applying the messages of `namespaces` to the database of `db`, each exactly once and in the chain's order.
 
-    db: with a blocking `Client`, open it with `check_same_thread=False`.
+    db: the replica writes on a connection of its own, unless the database is in memory. In that case, with a blocking
+        `Client`, open it with `check_same_thread=False`.
     apply: `apply(db, entry)` changes the tables, and returns the outcome as JSON. It must be deterministic, and must
         not commit. If it raises, the replica stops before that message.
     init: `init(db)` writes the initial state, once for each database.
+    owner: `owner(db, sender)` names the member that a signing key belongs to, by the tables, or returns None. A
+        member's request keys hold across its signing keys. It may return `sender` itself. `submit` and `version` need
+        it.
+    version: the highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica
+        stops before a message that raises `diseq_rules.version` above it.
+    open: opens the replica's own connection to the file of `db`, with `check_same_thread=False`, for SQL functions or
+        SQLAlchemy. The replica closes it.
     sender: signs for `submit`.
     first: the first block of these namespaces.
     last: the replica closes after this block, and at once if the database is past it.
-    strict: makes the drivers agree, and refuses a schema on which they cannot. By default that gets a warning.
+    strict: True for an application that began before release 0.10.0, whose rules start at version 0.
     """
     import sqlite3
 
@@ -400,7 +477,12 @@ def replicate(
         raise TypeError('expected replicate(client, db, ...), with a diseq client and an sqlite3 connection')
     # Checks the arguments before the database is changed.
     client.consume(namespaces=namespaces)
-    application = Application(list(namespaces), apply, init, first, last, strict)
+    first_version = 0 if strict or version == 0 else 1
+    program = Program(apply, init, owner, first_version if version is None else version)
+    application = Application(list(namespaces), program, open, first, last, first_version)
+    _check(application, strict)
+    if version and not owner:
+        raise missing_owner('version')
     if isinstance(client, AsyncClient):
         asynchronous = AsyncReplica(client._closes, db, application, sender)
         asynchronous._run(client)
@@ -408,3 +490,26 @@ def replicate(
     blocking = Replica(client._core._closes, db, application, sender)
     blocking._run(client)
     return blocking
+
+
+def _check(application: Application, strict: object) -> None:
+    _, (apply, init, owner, version), open_own, first, last, _ = application
+    for name, rule in {
+        'apply': False if apply is None else apply,
+        'init': init,
+        'owner': owner,
+        'open': open_own,
+    }.items():
+        if rule is not None and (not callable(rule) or inspect.iscoroutinefunction(rule)):
+            raise TypeError(f'{name}: expected a synchronous function')
+    if type(first) is not int or first < 1:
+        raise ValueError('first: expected a block height, the same for every replica')
+    if last is not None and (type(last) is not int or last < first):
+        raise ValueError('last: expected a block height, not before first')
+    if strict is not None and strict is not True:
+        raise TypeError(
+            'strict: every replica is strict now, which can change results; stop every member at one block with the '
+            'argument last, and then restart all with strict=True'
+        )
+    if type(version) is not int or version < 0:
+        raise ValueError('version: expected the highest version of the rules that this program knows')

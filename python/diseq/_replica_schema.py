@@ -1,61 +1,47 @@
-"""Finds what in a schema is known to split replicas. test/vectors/replica-tables.json holds TypeScript to the same."""
+"""The replica's tables, and their migration from releases before 0.10.0. src/client/sqlite/schema.ts has the same."""
 
 from __future__ import annotations
 
-import re
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from ._replica_determinism import call_problems, tokens_of, unquoted
-from ._replica_sql import OF_APPLICATION, plain_cursor, text_of
+from ._replica_sql import bad_database, has_table, row_of
 
 if TYPE_CHECKING:
     import sqlite3
 
-# Comments, literals and quoted names.
-_INERT = r"""--[^\n]*|/\*[\s\S]*?(?:\*/|$)|(?:'[^']*')+|"[^"]*"|`[^`]*`|\[[^\]]*\]"""
-
-_HAZARDS = [
-    (r'^create virtual|^create table(?![\s\S]*\)[^)]*\bstrict\b[^)]*$)', 'is not STRICT'),
-    (r'(?<!\bnot) deferrable initially deferred\b', 'has a deferred foreign key'),
-    (r'\b(conflict |or |raise ?\( ?)rollback\b', 'can roll back the transaction'),
+FIRST_TABLES = [
+    'CREATE TABLE diseq_state (height INTEGER NOT NULL, cursor TEXT, is_applying INTEGER NOT NULL)',
+    'INSERT INTO diseq_state VALUES (0, NULL, 1)',
+    'CREATE TABLE IF NOT EXISTS diseq_outcomes (number INTEGER PRIMARY KEY, height INTEGER NOT NULL, '
+    'time INTEGER NOT NULL, id TEXT NOT NULL, outcome TEXT NOT NULL, digest BLOB NOT NULL)',
+    'CREATE TABLE IF NOT EXISTS diseq_requests (sender TEXT NOT NULL, key TEXT NOT NULL, id TEXT NOT NULL UNIQUE, '
+    'namespace TEXT NOT NULL, data BLOB NOT NULL, timestamp INTEGER NOT NULL, expires_at INTEGER NOT NULL, '
+    'number INTEGER, PRIMARY KEY (sender, key))',
 ]
-_FOREIGN_KEY = r'\breferences\b', 'has a foreign key, which only some drivers enforce'
+"""As every release has created them. `diseq_requests` holds the keys of version 0, and gets no new rows."""
 
 
-class _Definition(NamedTuple):
-    name: str
-    is_view: bool
-    text: str
-    tokens: list[str]
+def later_tables(first: int, version: int) -> list[str]:
+    """Completes a new database, or migrates an earlier one."""
+    return [
+        f'ALTER TABLE diseq_state ADD first_height INTEGER NOT NULL DEFAULT {first}',
+        f'ALTER TABLE diseq_state ADD first_version INTEGER NOT NULL DEFAULT {version}',
+        'CREATE TABLE diseq_rules (version INTEGER NOT NULL) STRICT',
+        f'INSERT INTO diseq_rules VALUES ({version})',
+        'CREATE TABLE diseq_keys (holder NOT NULL, key BLOB NOT NULL, request BLOB NOT NULL, number INTEGER NOT NULL, '
+        'PRIMARY KEY (holder, key)) WITHOUT ROWID',
+        'CREATE INDEX IF NOT EXISTS diseq_requests_by_key ON diseq_requests (key)',
+    ]
 
 
-def schema_problems(db: sqlite3.Connection, *, is_strict: bool) -> list[str]:
-    """One phrase for each finding in the tables, the triggers, and the views that triggers use."""
-    patterns = _HAZARDS if is_strict else [*_HAZARDS, _FOREIGN_KEY]
-    problems: list[str] = []
-    for name, _, text, tokens in _affecting_tables(_definitions_of(db)):
-        words = _words_of(text)
-        found = [problem for pattern, problem in patterns if re.search(pattern, words, re.ASCII)]
-        problems += (f'{name} {problem}' for problem in [*found, *call_problems(db, tokens)])
-    return problems
-
-
-def _definitions_of(db: sqlite3.Connection) -> list[_Definition]:
-    query = f"SELECT name, type, sql FROM sqlite_master WHERE type IN ('table', 'trigger', 'view') AND {OF_APPLICATION}"
-    rows = (map(text_of, row) for row in plain_cursor(db).execute(f'{query} ORDER BY rowid').fetchall())
-    return [_Definition(name, kind == 'view', text, tokens_of(text)) for name, kind, text in rows]
-
-
-def _affecting_tables(definitions: list[_Definition]) -> list[_Definition]:
-    """A view that no trigger reads, even through other views, may serve the application's queries as it likes."""
-    reached = [each for each in definitions if not each.is_view]
-    for definition in reached:
-        names = set() if definition.tokens[1] == 'table' else set(map(unquoted, definition.tokens))
-        reached.extend([each for each in definitions if each.name.lower() in names and each not in reached])
-    return [each for each in definitions if each in reached]
-
-
-def _words_of(definition: str) -> str:
-    """In lower case with single spaces. Literals and quoted names are emptied."""
-    emptied = re.sub(_INERT, lambda match: ' ' if match[0][0] in '-/' else " '' ", definition.lower())
-    return re.sub(r'\s+', ' ', emptied.replace(')', ') '))
+def require_same_start(db: sqlite3.Connection, first_version: int) -> None:
+    """A program must be able to rebuild its database, so it must start at the version at which the database did.
+    `first_version` is that of the program's new databases."""
+    if first_version == 0 or not has_table(db, 'diseq_state'):
+        return
+    if not has_table(db, 'diseq_rules') or not row_of(db, 'SELECT first_version FROM diseq_state')[0]:
+        raise bad_database(
+            'this application began at version 0 of the rules, as all did before release 0.10.0, so its program must '
+            'pass strict=True. If it ran without that argument, its results can change: stop every member at one block '
+            'with the argument last, and then restart all with strict=True'
+        )

@@ -25,11 +25,10 @@ class Send(NamedTuple):
     message: Message
 
 
-class Reread(NamedTuple):
-    """Gives whether one of the blocks has the id, or is pruned."""
+class OwnerOf(NamedTuple):
+    """Gives the result of the program's `owner`, which has to wait for a running `apply`."""
 
-    id: str
-    blocks: range
+    sender: str
 
 
 class Latest(NamedTuple):
@@ -42,4 +41,4 @@ class Pause(NamedTuple):
     seconds: float
 
 
-Step = Until | Sign | Send | Reread | Latest | Pause
+Step = Until | Sign | Send | OwnerOf | Latest | Pause

@@ -1,36 +1,49 @@
-"""The strict setting: it gives every driver the same pragmas and text, and refuses what would still split replicas.
+"""Gives every driver the same settings, and refuses state that a restart would lose or that only a commit would check.
 
 src/client/sqlite/strict.ts is its counterpart.
 """
 
 from __future__ import annotations
 
+import re
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from ._items import Entry
-from ._replica_schema import schema_problems
-from ._replica_sql import BUSY_TIMEOUT_MS, ReplicaError, is_busy, plain_cursor, text_of
+from ._replica_sql import OF_APPLICATION, bad_database, row_of, rows_of, text_of
 
 if TYPE_CHECKING:
     import sqlite3
 
-# Those that change what a statement does, and whose default a driver or a build of SQLite may choose.
-_PRAGMAS = [
-    'foreign_keys = ON',
-    'recursive_triggers = OFF',
-    'ignore_check_constraints = OFF',
-    'legacy_alter_table = OFF',
-    'reverse_unordered_selects = OFF',
-    'count_changes = OFF',
-    'full_column_names = OFF',
-    'short_column_names = ON',
-]
+# The flags that change what a statement does, and whose default a driver or a build of SQLite may choose.
+_FLAGS = {
+    'foreign_keys': 1,
+    'defer_foreign_keys': 0,
+    'recursive_triggers': 0,
+    'ignore_check_constraints': 0,
+    'legacy_alter_table': 0,
+    'reverse_unordered_selects': 0,
+    'count_changes': 0,
+    'full_column_names': 0,
+    'short_column_names': 1,
+    'trusted_schema': 1,
+}
 _HAS_OTHER_LIKE = "SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"
-_SQLITE_OK, _SQLITE_DENY, _SQLITE_PRAGMA, _SQLITE_TRANSACTION = 0, 1, 19, 22
+_OUTSIDE = (
+    "SELECT 'the TEMP ' || type || ' ' || name FROM sqlite_temp_master WHERE name NOT GLOB 'sqlite_*' "
+    "UNION ALL SELECT 'the attached database ' || name FROM pragma_database_list WHERE seq > 1"
+)
+# Comments, literals and quoted names.
+_INERT = r"""--[^\n]*|/\*[\s\S]*?(?:\*/|$)|(?:'[^']*')+|"[^"]*"|`[^`]*`|\[[^\]]*\]"""
+# Both act on the whole transaction, so their effect would depend on where a page ends.
+_HAZARDS = [
+    (r'(?<!\bnot) deferrable initially deferred\b', 'has a deferred foreign key'),
+    (r'\b(conflict |or |raise ?\( ?)rollback\b', 'can roll back the transaction'),
+]
+_SQLITE_OK, _SQLITE_DENY, _SQLITE_TRANSACTION = 0, 1, 22
+# The authorizer's codes for DELETE, INSERT, READ, SELECT, UPDATE, FUNCTION, SAVEPOINT and RECURSIVE.
+_ROW_ACTIONS = {9, 18, 20, 21, 23, 31, 32, 33}
 _NO_COMMIT = (
     'apply and init must not commit or roll back, as "with db", executescript and a plain Session of SQLAlchemy do; '
     'use a savepoint'
@@ -40,90 +53,78 @@ _NO_COMMIT = (
 class Strictness:
     def __init__(self, db: sqlite3.Connection) -> None:
         """Configures the connection."""
-        self._db, self._sql = db, plain_cursor(db)
-        self._checked_version, self._denial = None, ''
-        # Only a newly compiled statement can change the schema, because a change expires the cached ones.
-        self._has_compiled = False
-        if text_of(self._pragma('encoding')) != 'UTF-8':
-            raise _refusal('the database is not in UTF-8')
-        self._use_wal()
-        for pragma in _PRAGMAS:
-            self._sql.execute(f'PRAGMA {pragma}')
-        # This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
-        if self._sql.execute(_HAS_OTHER_LIKE).fetchall():
-            self._sql.execute('PRAGMA case_sensitive_like = OFF')
-        if self._sql.execute(_HAS_OTHER_LIKE).fetchall():
-            raise _refusal('SQLite cannot reset LIKE during a query; finish every query first')
+        self._db, self._checked_schema, self._has_denied = db, None, False
+        # Only a newly compiled statement can change the schema or a flag, because a change expires the cached ones.
+        self._may_have_changed = True
+        self._set_flags()
 
-    def check(self) -> None:
-        """Cheap unless the schema has changed. Raises ReplicaError `bad-database`."""
-        if (version := self._pragma('schema_version')) != self._checked_version:
-            if problems := schema_problems(self._db, is_strict=True):
-                raise _refusal('; '.join(problems))
-            self._checked_version = version
+    def reset(self) -> None:
+        """Undoes what a failed message has done to the connection, which a rollback does not."""
+        for (name,) in rows_of(self._db, 'SELECT name FROM pragma_database_list WHERE seq > 1'):
+            row_of(self._db, 'DETACH ?', text_of(name))
+        self._set_flags()
+
+    def _set_flags(self) -> None:
+        db = self._db
+        for name, value in _FLAGS.items():
+            row_of(db, f'PRAGMA {name} = {value}')
+        # This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
+        if row_of(db, _HAS_OTHER_LIKE):
+            row_of(db, 'PRAGMA case_sensitive_like = OFF')
+        if row_of(db, _HAS_OTHER_LIKE):
+            raise bad_database('SQLite cannot reset LIKE during a query; finish every query first')
 
     @contextmanager
     def guard(self) -> Iterator[None]:
-        """Keeps the user's code from ending the transaction, so that an attempt leaves the database intact."""
-        self._denial = ''
+        """Keeps the rules from ending the transaction, so that an attempt leaves the database intact."""
+        self._may_have_changed = True
         self._db.set_authorizer(self._authorize)
         try:
             yield
         finally:
+            self._has_denied = False
             # SQLAlchemy closes a connection that it cannot roll back.
             with suppress(self._db.ProgrammingError):
                 self._db.set_authorizer(None if sys.version_info >= (3, 11) else lambda *_: _SQLITE_OK)
 
-    def run(self, rule: Callable[..., object], *arguments: Entry) -> object:
-        """Runs `apply` or `init` within `guard`. A denial counts even if the rule has caught its error."""
-        try:
-            result = rule(self._db, *arguments)
-        finally:
-            if self._denial:
-                raise _refusal(self._denial)
-        if self._has_compiled:
-            self.check()
-            self._has_compiled = False
-        return result
+    def require_no_denial(self) -> None:
+        """A denial counts even if the rule has caught its error."""
+        if self._has_denied:
+            raise bad_database(_NO_COMMIT)
 
-    def _authorize(self, action: int, name: str | None, value: str | None, *_: object) -> int:
-        self._has_compiled = True
-        if action == _SQLITE_TRANSACTION:
-            self._denial = _NO_COMMIT
-        elif action == _SQLITE_PRAGMA and str(name).lower() == 'defer_foreign_keys' and value is not None:
-            self._denial = 'foreign keys must not be deferred'
-        else:
-            return _SQLITE_OK
-        return _SQLITE_DENY
+    def check(self) -> None:
+        """Call it after each message, because a later one may undo the problem. Raises ReplicaError `bad-database`."""
+        if self._may_have_changed:
+            schema = row_of(self._db, 'PRAGMA schema_version')[0]
+            if (
+                problem := (schema != self._checked_schema and self._problem_of_schema())
+                or self._problem_of_connection()
+            ):
+                raise bad_database(problem)
+            self._checked_schema, self._may_have_changed = schema, False
 
-    def _use_wal(self) -> None:
-        """SQLite ignores the busy timeout when two connections switch at once, so an empty transaction waits."""
-        end = time.monotonic() + BUSY_TIMEOUT_MS / 1_000
-        while True:
-            try:
-                self._pragma('main.journal_mode = WAL')
-                return
-            except self._db.OperationalError as error:
-                if not is_busy(error) or time.monotonic() > end:
-                    raise
-            self._sql.executescript('BEGIN IMMEDIATE; ROLLBACK')
+    def _authorize(self, action: int, *_: object) -> int:
+        self._may_have_changed |= action not in _ROW_ACTIONS
+        self._has_denied |= action == _SQLITE_TRANSACTION
+        return _SQLITE_DENY if action == _SQLITE_TRANSACTION else _SQLITE_OK
 
-    def _pragma(self, text: str) -> Any:
-        return self._sql.execute(f'PRAGMA {text}').fetchall()[0][0]
+    def _problem_of_schema(self) -> str | None:
+        query = f"SELECT name, sql FROM sqlite_master WHERE type IN ('table', 'trigger') AND {OF_APPLICATION}"
+        for name, text in rows_of(self._db, query):
+            for pattern, problem in _HAZARDS:
+                if re.search(pattern, _words_of(text_of(text)), re.ASCII):
+                    return f'{text_of(name)} {problem}'
+        return None
 
-
-class _EntryWithoutNul(Entry):
-    @property
-    def text(self) -> str:
-        return super().text.replace('\0', '\ufffd')
+    def _problem_of_connection(self) -> str | None:
+        changed = [name for name, value in _FLAGS.items() if row_of(self._db, f'PRAGMA {name}')[0] != value]
+        if changed or row_of(self._db, _HAS_OTHER_LIKE):
+            return f'the rules must not change PRAGMA {changed[0] if changed else "case_sensitive_like"}'
+        outside = row_of(self._db, _OUTSIDE)
+        return f'{text_of(outside[0])} is not replicated; keep all state in the main database' if outside else None
 
 
-def without_nul(entry: Entry) -> Entry:
-    """Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid byte is."""
-    if 0 not in entry.content and '\0' not in entry.namespace:
-        return entry
-    return _EntryWithoutNul(**{**vars(entry), 'namespace': entry.namespace.replace('\0', '\ufffd')})
-
-
-def _refusal(why: str) -> ReplicaError:
-    return ReplicaError(f'strict: {why}', code='bad-database')
+def _words_of(definition: str) -> str:
+    """In lower case with single spaces. Literals and quoted names are emptied."""
+    emptied = re.sub(_INERT, lambda match: ' ' if match[0][0] in '-/' else " '' ", definition.lower())
+    return re.sub(r'\s+', ' ', emptied.replace(')', ') '))

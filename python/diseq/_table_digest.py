@@ -1,4 +1,7 @@
-"""A digest of tables. test/vectors/replica-tables.json defines it, and holds TypeScript to the same bytes."""
+"""A digest of tables.
+
+docs/reference/replica-formats.md defines it, and test/vectors/replica-tables.json has examples.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,9 @@ def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -
     """
     if isinstance(tables, str):
         raise TypeError('tables: expected a list of names')
-    known = _names_in(db, f"sqlite_master WHERE type = 'table' AND {OF_APPLICATION}")
+    # A virtual table's shadow tables, such as a full-text index, depend on where transactions ended.
+    kinds = "schema = 'main' AND type IN ('table', 'virtual')"
+    known = _names_in(db, f'pragma_table_list WHERE {kinds} AND {OF_APPLICATION}')
     wanted = set(known if tables is None else tables)
     if unknown := wanted.difference(known):
         raise ValueError(f'tables: the application has no table {min(unknown)!r}')

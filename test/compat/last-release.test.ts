@@ -2,7 +2,7 @@
 // against today's packages, in both languages. Today's tests change with the code, so they cannot show a broken promise.
 // To run a part: node --test --test-name-pattern=conformance test/compat/last-release.test.ts
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, describe, it, type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -14,14 +14,15 @@ import { childEnvironment, runProgram } from '../support/spawn.ts'
 import { lastReleaseWithTodaysPackages } from './last-release/checkout.ts'
 import { corrections } from './last-release/corrections.ts'
 
-/** Patterns of the release's test files, without `test/` and `.test.ts`. */
+/** Patterns of the release's test files, without `test/` and `.test.ts`. Those of `replicate` are left out, because nearly
+ *  all submit keys at version 0, which is refused now. test/full/earlier-replicas.test.ts follows that upgrade. */
 const patterns = [
   'unit/{client,connect,light}/*',
-  'unit/{ethereum/calls,replicate/{consuming,replica,strict},sealed/reader}',
+  'unit/{ethereum/calls,sealed/reader}',
   'unit/proofs/{forest,forged,honest,one-file,set-vectors,sets,spans,state-height,vectors}',
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
-  'full/cpu/{ledger-rules,private-data}',
-  'full/{consumer,examples,interop,ledger,manual,position-file,process/temporary-network,python-package}',
+  'full/cpu/private-data',
+  'full/{consumer,examples,interop,manual,position-file,process/temporary-network,python-package}',
 ]
 /** Titles of tests in those files that are about operators or the project's own tools, not about programs. */
 const leftOut = [
@@ -31,6 +32,9 @@ const leftOut = [
   'two customers share a network',
   'passes its unit tests, ruff and mypy',
   'becomes a wheel',
+  // These submit keys at version 0.
+  'keeps the ledger of the guide',
+  'shares a private namespace',
 ]
 const notRun = [...leftOut, ...corrections.filter(({ isEndless }) => isEndless).map(({ title }) => title)]
 
@@ -64,6 +68,7 @@ async function runFile(t: TestContext, file: string): Promise<void> {
 
 describe("the last release, with today's packages", { skip }, () => {
   it('passes the unit tests of its Python package', async (t) => {
+    rmSync(join(cwd, 'python/tests/test_replica.py'))
     const args = ['-B', '-m', 'unittest', 'discover', 'tests']
     const { code, err } = await runProgram(t, env.PYTHON, args, { cwd: join(cwd, 'python'), env })
     const failures = Array.from(err.matchAll(/^(?:FAIL|ERROR): (.*)$/gm), ([, title]) => title)

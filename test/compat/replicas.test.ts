@@ -1,4 +1,4 @@
-// Strict replicas on every driver, and on the oldest and newest runtimes. Needs npm's registry and conda-forge.
+// Replicas on every driver, and on the oldest and newest runtimes. Needs npm's registry and conda-forge.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ import { toolsOf } from './manifest.mjs'
 
 const skip = spawnSync('micromamba', ['--version']).status !== 0 && 'micromamba is not installed'
 
-test('strict replicas agree on random messages, whatever their runtime and driver', { skip }, async (t) => {
+test('replicas agree on random messages, whatever their runtime and driver', { skip }, async (t) => {
   const folder = tempDir(t)
   const env = { ...childEnvironment, PYTHONPATH: pythonFolder, PYTHONDONTWRITEBYTECODE: '1' }
   const run = async (program: string, args: string[], cwd = folder) => {
@@ -42,7 +42,7 @@ test('strict replicas agree on random messages, whatever their runtime and drive
       'pip',
     ])
     await run(python, ['-m', 'pip', 'install', '--no-compile', 'aiohttp', 'cryptography', 'sqlalchemy'])
-    await run(python, ['-m', 'unittest', 'test_replica'], join(pythonFolder, 'tests'))
+    await run(python, ['-m', 'unittest', 'discover', '-p', 'test_replica*'], join(pythonFolder, 'tests'))
     runtimes.push([python, 'replica.py'])
   }
   await assertAgreement(t, 5_000, runtimes)

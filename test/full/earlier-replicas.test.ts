@@ -32,15 +32,16 @@ import { connect, replicate } from ${JSON.stringify(pathToFileURL(join(build, 's
 const [node, genesisFile, file, ...keys] = process.argv.slice(1)
 let applied = 0
 const init = (db) => ${schema}.forEach((statement) => db.exec(statement))
-const apply = (db, { id }) => {
+const apply = (db, { id, text }) => {
   applied += 1
+  if (text === 'upgrade') db.exec('UPDATE diseq_rules SET version = 1')
   return db.prepare('INSERT INTO orders (id) VALUES (?)').run(id).lastInsertRowid
 }
 const diseq = await connect({ nodes: [node], genesisFile, keyFile: 'typescript.key' })
-const replica = replicate(diseq, new DatabaseSync(file), { namespaces: ['orders'], init, apply, strict: true })
+const replica = replicate(diseq, new DatabaseSync(file), { namespaces: ['orders'], init, apply, strict: true, ${build === checkout ? 'version: 1, owner: (_, sender) => sender' : ''} })
 await replica.caughtUp()
 const outcomes = []
-for (const key of keys) outcomes.push(await replica.submit({ namespace: 'orders', data: key }, { key }))
+for (const key of keys) outcomes.push(await replica.submit({ namespace: 'orders', data: key }, { key }).catch(({ code }) => code))
 console.log(JSON.stringify({ outcomes, applied, digest: replica.digest().digest }))
 await diseq.close()`,
   ],
@@ -57,11 +58,13 @@ def init(db):
         db.execute(statement)
 def apply(db, entry):
     applied.append(entry)
+    if entry.text == 'upgrade':
+        db.execute('UPDATE diseq_rules SET version = 1')
     return db.execute('INSERT INTO orders (id) VALUES (?)', [entry.id]).lastrowid
 client = diseq.Client([node], trust=diseq.Trust(genesis))
 db = sqlite3.connect(file, check_same_thread=False)
 sender = diseq.Sender.load('python.key')
-with diseq.replicate(client, db, namespaces=['orders'], init=init, apply=apply, strict=True, sender=sender) as replica:
+with diseq.replicate(client, db, namespaces=['orders'], init=init, apply=apply, strict=True, sender=sender, ${build === checkout ? 'version=1, owner=lambda _, sender: sender' : ''}) as replica:
     replica.caught_up()
     outcomes = [replica.submit(diseq.Message(key, 'orders'), key=key) for key in keys]
     print(json.dumps({'outcomes': outcomes, 'applied': len(applied), 'digest': replica.digest()['digest']}))`,
@@ -87,18 +90,24 @@ async function upgradeReplicas(t: TestContext, release: string): Promise<void> {
   await node.stop()
   node.program = commandFile
   await network.start()
-  const typescript = await run(programs.typescript(checkout), 'typescript.sqlite', 'a', 'c')
-  assert.deepEqual([typescript.outcomes, typescript.applied], [[1, 3], 2])
-  const python = await run(programs.python(checkout), 'python.sqlite', 'b', 'd')
-  assert.deepEqual([python.outcomes, python.applied], [[2, 4], 2])
-
-  const { digest } = python
-  const resumed = await run(programs.typescript(checkout), 'typescript.sqlite')
-  assert.deepEqual(resumed, { outcomes: [], applied: 1, digest })
+  const atVersion0 = await run(programs.typescript(checkout), 'typescript.sqlite', 'a', 'c')
+  assert.deepEqual([atVersion0.outcomes, atVersion0.applied], [[1, 'outdated'], 1])
   const notUpgraded = await run(programs.typescript(release), 'new.sqlite')
-  assert.deepEqual(notUpgraded, { outcomes: [], applied: 4, digest })
+  assert.deepEqual(notUpgraded, { outcomes: [], applied: 2, digest: atVersion0.digest })
+
+  await succeeds('send', '--node', node.url, '--namespace', 'orders', '--wait', 'upgrade')
+  const typescript = await run(programs.typescript(checkout), 'typescript.sqlite', 'a', 'c')
+  assert.deepEqual([typescript.outcomes, typescript.applied], [[1, 4], 2])
+  const python = await run(programs.python(checkout), 'python.sqlite', 'b', 'd')
+  assert.deepEqual([python.outcomes, python.applied], [[2, 5], 3])
+  const rebuilt = await run(programs.typescript(checkout), 'rebuilt.sqlite', 'c')
+  assert.deepEqual(rebuilt, { outcomes: [4], applied: 5, digest: python.digest })
 }
 
-testWithLastRelease('strict replicas keep their keys and digests, and apply nothing twice', upgradeReplicas, {
-  skip: lacksPythonClient(),
-})
+testWithLastRelease(
+  'strict replicas keep their keys and digests, and switch to version 1 together',
+  upgradeReplicas,
+  {
+    skip: lacksPythonClient(),
+  },
+)

@@ -1,7 +1,7 @@
 // The replicated ledger of examples/, in both languages, on two nodes that need tokens.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { join, resolve } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
@@ -32,6 +32,9 @@ test('the replicas of the ledger', { skip: lacksPythonClient() }, async (t) => {
   await t.test('agree, and apply each request once, although they are killed', () => killAndRepeat(ledger))
   await t.test('find the message at which one with a wrong rule diverged', () => plantWrongRule(ledger))
   await t.test('take a pruned copy of the database as a snapshot', () => joinLate(ledger))
+  await t.test('pay once across kills, a rebuild, a snapshot, a key rotation and a change of rules', () =>
+    payThroughChanges(ledger),
+  )
   await t.test('report a request as expired only if it was not applied', (t) => expire(t, ledger))
   await t.test('submit no part of a truncated request', () => truncateRequests(ledger))
   await t.test('frame their responses, so that a caller notices a truncated one', () => checkFraming(ledger))
@@ -46,7 +49,7 @@ async function aLedger(t: TestContext) {
     await setAccounts(home, { ...closed, accounts: { account } })
   }
   const keys: Record<string, string> = {}
-  for (const name of [...names, 'dune', 'wrong']) {
+  for (const name of [...names, 'dune', 'wrong', 'rotated']) {
     const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })
     writeFileSync(join(folder, `${name}.key`), pem)
     keys[name] = senderOfKey(pem).publicKey
@@ -56,7 +59,7 @@ async function aLedger(t: TestContext) {
   const replicas: Record<string, Child> = {}
   const start = (
     name: string,
-    { company = name, file = name === 'cask' ? 'service.py' : 'service.ts' } = {},
+    { company = name, file = name === 'cask' ? 'service.py' : 'service.ts', rules = '2' } = {},
   ) => {
     const network = [
       '--genesis',
@@ -65,7 +68,7 @@ async function aLedger(t: TestContext) {
       tokenFile,
       ...nodes.flatMap((url) => ['--node', url]),
     ]
-    const args = [resolve(example, file), '--company', company, '--port', '0', ...network]
+    const args = [resolve(example, file), '--company', company, '--port', '0', '--rules', rules, ...network]
     replicas[name] = spawn(t, file.endsWith('.py') ? clientPython() : process.execPath, args, {
       cwd: folder,
       env,
@@ -166,8 +169,9 @@ async function killAndRepeat({
   }
   const euros = names.map((name) => `EUR ${name} ${balances[name]}\n`).join('')
   for (const name of names) assert.equal(await get(name, ''), `${euros}USD acme 1000\nUSD cask -1000`)
-  assert.equal(rowsOf('acme', 'diseq_outcomes').length, 1 + script.length + rounds * paymentsPerRound + 4)
-  for (const table of ['members', 'votes', 'balances', 'diseq_outcomes'])
+  const applied = rowsOf('acme', 'diseq_outcomes').filter(({ outcome }) => outcome !== '')
+  assert.equal(applied.length, 1 + script.length + rounds * paymentsPerRound + 4)
+  for (const table of ['members', 'votes', 'balances', 'diseq_outcomes', 'diseq_keys'])
     for (const name of ['bolt', 'cask']) assert.deepEqual(rowsOf(name, table), rowsOf('acme', table))
 }
 
@@ -176,7 +180,7 @@ async function plantWrongRule({ folder, replicas, start, compare, rowsOf }: Ledg
   const copy = join(folder, 'planted')
   cpSync(example, copy, { recursive: true })
   const rules = readFileSync(join(copy, 'rules.py'), 'utf8')
-  writeFileSync(join(copy, 'rules.py'), rules.replace('CREDIT_LIMIT = 1_000', 'CREDIT_LIMIT = 1_001'))
+  writeFileSync(join(copy, 'rules.py'), rules.replace('else 1_000', 'else 1_001'))
   start('wrong', { file: join(copy, 'service.py') })
   const outcomes = rowsOf('acme', 'diseq_outcomes')
   const first = outcomes.find(({ outcome }) => outcome === '"over the limit"')
@@ -205,17 +209,87 @@ async function joinLate({ folder, diseq, start, put, get, compare, open, rowsOf 
   assert.equal(await get('dune', ''), await get('acme', ''))
 }
 
+/** Acme runs TypeScript, and Cask Python. After each change, both repeat every request so far. */
+async function payThroughChanges(ledger: Ledger): Promise<void> {
+  const { folder, keys, replicas, start, urlOf, put, get, compare, open } = ledger
+  for (const name of ['bolt', 'dune']) await replicas[name].stop('SIGKILL')
+  const members = ['acme', 'cask']
+  const path = (name: string) => join(folder, name)
+  const requests: (() => Promise<string>)[] = []
+  // Each amount is a power of two, so the balance shows how often each was paid.
+  let balance = 0
+  const payAndRestart = async (victim: string, change = () => {}) => {
+    const attempts = members.map((payer, at) => {
+      const [amount, payee] = [2 ** requests.length, members[1 - at]]
+      const request = () => put(payer, 'payments/GBP', `pound${amount}`, `pay ${payee} ${amount}`)
+      requests.push(request)
+      balance += payee === 'acme' ? amount : -amount
+      return request().catch(() => undefined)
+    })
+    await Promise.race(attempts)
+    await replicas[victim].stop('SIGKILL')
+    await Promise.all(attempts)
+    change()
+    start(victim, { rules: '1' })
+    for (const request of requests) assert.equal(await request(), '200 paid')
+  }
+  const removeDatabase = (name: string) => {
+    for (const suffix of ['', '-wal', '-shm']) rmSync(path(`${name}.sqlite${suffix}`), { force: true })
+  }
+  const pass = async (motion: string) => {
+    assert.equal(await put('cask', 'members', motion, motion), '200 voted')
+    assert.equal(await put('acme', 'members', motion, motion), '200 passed')
+  }
+
+  await payAndRestart('cask', () => removeDatabase('cask'))
+  // This snapshot lacks the requests that follow it.
+  {
+    using giver = open('cask')
+    giver.prepare('VACUUM INTO ?').run(path('snapshot.sqlite'))
+  }
+  await payAndRestart('acme', () => {
+    removeDatabase('acme')
+    renameSync(path('snapshot.sqlite'), path('acme.sqlite'))
+  })
+  await pass(`admit cask ${keys.rotated}`)
+  await payAndRestart('cask', () => renameSync(path('rotated.key'), path('cask.key')))
+  await pass(`remove cask ${keys.cask}`)
+
+  await replicas.acme.stop('SIGKILL')
+  start('acme')
+  await pass('upgrade 2')
+  await replicas.cask.waitForOutput(/needs version 2 of the rules/)
+  assert.equal(await put('acme', 'payments/GBP', 'large-payment', 'pay cask 4000'), '200 paid')
+  await replicas.cask.ended
+  {
+    using stopped = open('cask')
+    assert.equal(stopped.prepare('SELECT version FROM diseq_rules').get()?.version, 1)
+  }
+  start('cask')
+  await urlOf('cask')
+  for (const request of requests) assert.equal(await request(), '200 paid')
+  assert.match(
+    await get('cask', ''),
+    RegExp(`^GBP acme ${balance - 4_000}\nGBP cask ${4_000 - balance}$`, 'm'),
+  )
+  await waitFor(
+    'they compare their tables',
+    async () => !(await compare('acme', 'cask')).startsWith('same-outcomes'),
+  )
+  assert.match(await compare('cask', 'acme'), /^equal /)
+}
+
 /** A new replica has to learn from the log what the nodes now refuse as expired. */
 async function expire(t: TestContext, { folder, network, diseq, open }: Ledger): Promise<void> {
-  using db = open('expiry')
-  const options = { namespaces: ['ledger/expiry'], apply: () => 'applied' }
+  const options = { namespaces: ['ledger/expiry'], apply: () => 'applied', owner: () => 'acme' }
   const { height } = await diseq.send({ namespace: 'ledger/other', data: 'now' }, { wait: 'final' })
   const [timely, late] = [height + 5, height].map((expiresAt) => ({
     namespace: 'ledger/expiry',
     data: 'a',
     expiresAt,
   }))
-  for (const _ of ['first', 'replayed']) {
+  for (const name of ['first', 'expiry']) {
+    using db = open(name)
     await using replica = replicate(diseq, db, options)
     await Promise.all([
       replica.submit(timely, { key: 'timely' }).then((outcome) => assert.equal(outcome, 'applied')),
@@ -225,20 +299,21 @@ async function expire(t: TestContext, { folder, network, diseq, open }: Ledger):
       const filler = { namespace: 'ledger/other', data: String(replica.status.height) }
       return (await diseq.send(filler, { wait: 'final' })).height > timely.expiresAt
     })
-    await replica.close()
-    db.exec('DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
   }
   const program = `
 import asyncio, sqlite3, sys, diseq
 async def main(genesis, token_file, *nodes):
     client = diseq.AsyncClient(nodes, trust=diseq.Trust(genesis), token_file=token_file)
-    options = {'namespaces': ['ledger/expiry'], 'apply': lambda *_: 'applied', 'sender': diseq.Sender.load('acme.key')}
-    async with client, diseq.replicate(client, sqlite3.connect('expiry.sqlite'), **options) as replica:
-        calls = (replica.submit(diseq.Message(b'a', 'ledger/expiry'), key=key) for key in ['timely', 'late', 'new'])
-        print(*(getattr(each, 'code', each) for each in await asyncio.gather(*calls, return_exceptions=True)))
+    options = {'namespaces': ['ledger/expiry'], 'apply': lambda *_: 'applied', 'owner': lambda *_: 'acme', 'sender': diseq.Sender.load('acme.key')}
+    async with client, diseq.replicate(client, sqlite3.connect('python.sqlite'), **options) as replica:
+        calls = (replica.submit(diseq.Message(b'a', 'ledger/expiry', 0, last), key=key) for key, last in [('timely', 1), ('late', 1), ('late', None)])
+        await replica.caught_up()
+        for call in calls:
+            (result,) = await asyncio.gather(call, return_exceptions=True)
+            print(getattr(result, 'code', result))
 asyncio.run(main(*sys.argv[1:]))`
   const { out, err } = await runProgram(t, clientPython(), ['-c', program, ...network], { cwd: folder, env })
-  assert.deepEqual([out, err], ['applied expired applied\n', ''])
+  assert.deepEqual([out, err], ['applied\nexpired\napplied\n', ''])
 }
 
 /** A caller may die at any byte. If `pay acme 1` or an empty message were submitted, its retry would be a key conflict. */

@@ -50,25 +50,28 @@ export class ModelLog {
     } as unknown as Connection
   }
 
-  async *#consume({ cursor: stored, from = 1, signal, ...subject }: ConsumerOptions) {
-    const start = { checkpoint: {}, ...subject, from, number: 1, height: Number(from) - 1 }
+  async *#consume({ cursor: stored, from: first = 1, signal, ...subject }: ConsumerOptions) {
+    const from = first === 'latest' ? this.blocks.length + 1 : first
+    const start = { checkpoint: {}, ...subject, from, number: 1, height: from - 1 }
     let cursor = (stored ?? start) as typeof start
     while (!signal?.aborted) {
       const height = Math.min(this.blocks.length, cursor.height + this.pageBlocks)
       const all = this.blocks
         .slice(0, height)
         .flatMap((block, at) => block.map((message, index) => ({ ...message, height: at + 1, index })))
-        .filter((each) => each.height >= Number(from))
+        .filter((each) => each.height >= from)
       for (const message of all.slice(cursor.number - 1)) {
         const { number } = cursor
         cursor = { ...cursor, number: number + 1, height: message.height - 1 }
-        const content = Buffer.from(decodeEnvelope(bytesOf(message))?.content ?? message.data)
+        const envelope = decodeEnvelope(bytesOf(message))
+        const content = Buffer.from(envelope?.content ?? message.data)
         yield {
           ...message,
           kind: 'message',
           id: idOf(message),
           number,
           time: 1_000 * message.height,
+          ...(envelope && { sender: envelope.sender }),
           content,
           text: content.toString(),
           cursor,

@@ -59,7 +59,6 @@ test('a running node leaves its writes to the thread pool, because a frozen file
   )
   // These write only while a process starts or stops, or define the calls for commands.
   assert.deepEqual(users.map(({ file }) => file).sort(), [
-    'client/sqlite/directory-sync.ts',
     'node/accounts/accounts-watch.ts',
     'node/signing/signer-process.ts',
     'storage/leveldb/database.ts',

@@ -1,6 +1,5 @@
 // Makes JavaScript's drivers bind parameters as Python's does. By themselves they bind every number as REAL, and differ
 // on undefined, booleans and empty byte arrays.
-import { warnOnce } from '../../util/warn-once.ts'
 import { isPlainObject } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 
@@ -12,9 +11,15 @@ const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
 /** By the driver's method. Statements share them, because rules often prepare one for each message. */
 const converters = new WeakMap<Method, Method>()
 
-/** A view of the connection, whose statements convert their parameters. */
-export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
+/** A view of the connection, whose statements convert their parameters.
+ *  @param onSql is given each text that the view compiles, and the name of any other method that is used. */
+export function withPortableBindings<Db extends SqliteDatabase>(db: Db, onSql: (text: string) => void): Db {
+  const exec = (sql: string) => {
+    onSql(sql)
+    return db.exec(sql)
+  }
   const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
+    onSql(args[0])
     const statement = db.prepare(...args) as unknown as Record<string, Method | undefined>
     for (const name of bindingMethods) {
       const method = statement[name]
@@ -25,6 +30,8 @@ export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
   return new Proxy(db, {
     get(_, name) {
       if (name === 'prepare') return prepare
+      if (name === 'exec') return exec
+      onSql(String(name))
       const value: unknown = Reflect.get(db, name)
       // Native methods refuse a proxy as their receiver.
       return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
@@ -46,11 +53,9 @@ function parameterOf(given: unknown): unknown {
   if (Array.isArray(given)) return given.map(boundValueOf)
   if (isPlainObject(given))
     return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
-  // Converting these too would make this replica diverge from those on an earlier release.
+  // The drivers would bind its numbers as REAL. Converting them would silently change the results of earlier releases.
   if (typeof given === 'object' && given !== null && !ArrayBuffer.isView(given))
-    warnOnce(
-      'a strict replica converts named parameters only in a plain object; those of a class instance can make it diverge',
-    )
+    throw new TypeError('named parameters must be in a plain object; pass { ...instance }')
   return boundValueOf(given)
 }
 

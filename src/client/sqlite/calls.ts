@@ -1,7 +1,6 @@
 // Calls that wait for a replica's database, until their deadline, their signal or the replica's end.
 import { requireDuration } from '../core/durations.ts'
 import { ClientError } from '../core/errors.ts'
-import { warnOfUnknown } from '../core/option-names.ts'
 import { childOf, sleep } from '../core/signals.ts'
 import type { CallLimits } from '../connect/index.ts'
 import { busyPauseMs, isBusy, locked } from './sql.ts'
@@ -35,7 +34,7 @@ export class Calls {
   /** Runs work that ends at its deadline, at its signal, or when the replica stops. */
   async run<T>(what: string, limits: CallLimits, work: (call: Call) => Promise<T>): Promise<T> {
     const { signal: own, timeoutMs = Infinity, ...others } = limits
-    warnOfUnknown('the replica', others, {})
+    refuseOthers('the replica', others)
     const endMs = performance.now() + requireDuration('timeoutMs', timeoutMs)
     const call = childOf(own, this.#end)
     const leftMs = (isLocked = this.#isLocked()) => {
@@ -75,6 +74,12 @@ export class Calls {
       call.abort()
     }
   }
+}
+
+/** @param others the options that remain after the known ones. @throws TypeError */
+export function refuseOthers(caller: string, others: object): void {
+  for (const [name, value] of Object.entries(others))
+    if (value !== undefined) throw new TypeError(`${caller} has no option ${JSON.stringify(name)}`)
 }
 
 /** Aborts when the call ends or times out. */

@@ -8,6 +8,8 @@ export interface Digest {
   readonly number: number
   /** 64 hex digits. */
   readonly digest: string
+  /** `digestTables` after that message, if it is the replica's last. */
+  readonly tables?: string
 }
 
 /** Fetches the result of another replica's `digest(number)`. */
@@ -15,15 +17,25 @@ export type DigestSource = (number: number) => unknown
 
 /** The result of `Replica.compare`. */
 export interface Comparison {
-  /** `equal` up to the message; `diverged` at it; or at or before it, where one replica has pruned. */
-  readonly result: 'equal' | 'diverged' | 'diverged-earlier'
+  /** With equal outcomes up to the message: `equal` tables, `tables-differ`, or `same-outcomes` if the tables were not
+   *  compared, because a replica is past it. Otherwise `diverged` at it, or `diverged-earlier` if a replica has pruned. */
+  readonly result: 'equal' | 'tables-differ' | 'same-outcomes' | 'diverged' | 'diverged-earlier'
   /** That message's number. */
   readonly number: number
 }
 
-export async function compare(own: (number: number) => Digest, other: DigestSource): Promise<Comparison> {
+/** @param tablesAt the own digest of the tables, if that message is still the last. */
+export async function compare(
+  own: (number: number) => Digest,
+  tablesAt: (number: number) => string | undefined,
+  other: DigestSource,
+): Promise<Comparison> {
   const last = await probe(own, other, Number.MAX_SAFE_INTEGER)
-  if (last.isEqual) return { result: 'equal', number: last.number }
+  if (last.isEqual) {
+    const tables = last.tables && tablesAt(last.number)
+    const result = !tables ? 'same-outcomes' : tables === last.tables ? 'equal' : 'tables-differ'
+    return { result, number: last.number }
+  }
   let [agreed, differing] = [0, last.number]
   while (differing - agreed > 1) {
     const middle = Math.floor((agreed + differing) / 2)
@@ -38,10 +50,15 @@ export async function compare(own: (number: number) => Digest, other: DigestSour
 
 /** Compares the nearest message that both replicas retain. */
 async function probe(own: (number: number) => Digest, other: DigestSource, wanted: number) {
-  const { number, digest }: Partial<Digest> = Object(await other(own(wanted).number))
-  if (number === undefined || !Number.isSafeInteger(number) || !isHexOf(digest, 32))
+  const { number, digest, tables }: Partial<Digest> = Object(await other(own(wanted).number))
+  if (
+    number === undefined ||
+    !Number.isSafeInteger(number) ||
+    !isHexOf(digest, 32) ||
+    !isHexOf(tables ?? digest, 32)
+  )
     throw new TypeError("expected the result of the other replica's digest(number)")
   const mine = own(number)
   if (mine.number !== number) throw new ReplicaError('pruned', 'the replicas retain no message in common')
-  return { number, isEqual: mine.digest === digest }
+  return { number, tables, isEqual: mine.digest === digest }
 }

@@ -1,12 +1,14 @@
 import type { Entry } from '../connect/index.ts'
 
 export type ReplicaErrorCode =
-  /** The request was not applied, and never will be. Submit it with a new key. */
+  /** The request's `expiresAt` has passed, and it was not applied. Its key is still usable. */
   | 'expired'
   /** The key belongs to a request with another namespace or content. */
   | 'key-conflict'
-  /** `apply` threw, or returned no outcome. The replica has stopped before that message. */
+  /** `apply` or `owner` threw, or broke a rule. The replica has stopped before that message. */
   | 'apply-failed'
+  /** The log needs later rules than the option `version`; or, from `submit`, the rules are still at version 0. */
+  | 'outdated'
   /** The database or its connection is not fit for this replica. */
   | 'bad-database'
   /** The outcomes that the call needs are pruned. A request may have been applied, so do not give it a new key. */
@@ -17,13 +19,20 @@ export class ReplicaError extends Error {
   override readonly name = 'ReplicaError'
   /** What went wrong. */
   readonly code: ReplicaErrorCode
-  /** With `apply-failed`: the message at which the replica stopped. The error of `apply` is the `cause`. */
+  /** From `submit`: whether the request may have been applied, or may still be. */
+  readonly mayBecomeFinal: boolean
+  /** The message before which the replica stopped. The error of `apply` is the `cause`. */
   declare readonly entry?: Entry
 
-  constructor(code: ReplicaErrorCode, message: string, failure?: { cause: unknown; entry: Entry }) {
+  constructor(code: ReplicaErrorCode, message: string, failure?: { cause?: unknown; entry: Entry }) {
     super(message, failure)
     this.code = code
+    this.mayBecomeFinal = code !== 'expired' && code !== 'key-conflict'
     // Not enumerable, so that a logged error does not include the message's data and cursor.
     Object.defineProperty(this, 'entry', { value: failure?.entry })
   }
+}
+
+export function badDatabase(why: string): ReplicaError {
+  return new ReplicaError('bad-database', why)
 }

@@ -1,13 +1,13 @@
 // What a replica needs from SQLite. The user brings the driver, so the library also loads where there is none.
 
-export type SqliteValue = string | number | Uint8Array
+export type SqliteValue = string | number | Uint8Array | null
 
 export interface SqliteStatement {
   run(...values: SqliteValue[]): unknown
   get(...values: SqliteValue[]): unknown
 }
 
-/** A synchronous connection, such as that of `node:sqlite` or better-sqlite3. */
+/** A connection of `node:sqlite` or better-sqlite3. */
 export interface SqliteDatabase {
   /** Runs statements without parameters. */
   exec(sql: string): unknown
@@ -17,4 +17,10 @@ export interface SqliteDatabase {
   readonly isTransaction?: boolean
   /** The same in other drivers. */
   readonly inTransaction?: boolean
+}
+
+/** The further methods that both drivers have. Their own types differ too much to require these of the caller. */
+export interface DriverDatabase extends SqliteDatabase {
+  function(name: string, options: object, run: (...values: SqliteValue[]) => unknown): unknown
+  close(): unknown
 }

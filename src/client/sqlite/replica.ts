@@ -2,16 +2,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { ClientError } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
-import { warnOfUnknown } from '../core/option-names.ts'
-import { sleep } from '../core/signals.ts'
+import { onAbort, sleep } from '../core/signals.ts'
 import type { CallLimits, Connection, Entry } from '../connect/index.ts'
 import type { Cursor, ProgressItem } from '../consumer/index.ts'
-import { Calls, defaultTimeoutMs } from './calls.ts'
+import { Calls, defaultTimeoutMs, refuseOthers } from './calls.ts'
 import { type Comparison, compare, type Digest, type DigestSource } from './compare.ts'
 import type { Outcome } from './outcomes.ts'
+import { type Applied, digestIn, digestWithTablesIn, outcomesAfter, positionIn } from './queries.ts'
 import { type ReplicaRequest, type RequestOptions, Requests } from './requests.ts'
 import { busyPauseMs, locked, unlessBusy } from './sql.ts'
-import type { Applied, Store } from './store.ts'
+import type { Store } from './store.ts'
 
 /** The options of `Replica.outcomes`. */
 export interface OutcomesOptions {
@@ -22,24 +22,27 @@ export interface OutcomesOptions {
 }
 
 /** How far a replica has got. `number` counts the applied messages. */
-export interface ReplicaStatus extends Digest {
+export interface ReplicaStatus extends Omit<Digest, 'tables'> {
   /** The last block that is applied in full. */
   readonly height: number
   /** How many later blocks the nodes last reported: 0 when caught up, undefined if unknown, as while no node
-   *  is ready or the database is locked. */
+   *  is ready, the database is locked, or the report has waited a second behind `apply`. */
   readonly lag: number | undefined
 }
 
-interface Range {
+interface Settings {
   readonly namespaces: readonly string[]
   readonly from: number
   readonly to: number
+  readonly hasOwner: boolean
 }
 
 /** About 5 s. */
 const quietAttempts = 100
+/** After a page that took longer, its report and those of prefetched pages are too old to give the lag. */
+const staleReportMs = 1_000
 
-/** The result of `replicate`. No transaction spans an `await`, so the program may read the same connection. */
+/** The result of `replicate`. */
 export class Replica<Result = Outcome> {
   readonly #diseq: Connection
   readonly #store: Store
@@ -58,20 +61,19 @@ export class Replica<Result = Outcome> {
   /** Once it has closed the replica or the client, the program may close the database. Reaching `to` is not enough. */
   #isReleased = false
 
-  constructor(diseq: Connection, store: Store, range: Range) {
-    const { namespaces, from, to } = range
+  constructor(diseq: Connection, store: Store, settings: Settings) {
+    const { to } = settings
     this.#diseq = diseq
     this.#store = store
     this.#closed = new ClientError('aborted', 'the replica was closed', { node: '' })
     this.#requests = new Requests(diseq, store, {
-      namespaces,
-      from,
+      ...settings,
       calls: this.#calls,
       end: this.#end.signal,
       isCaughtUp: () => this.#lag === 0,
       isClosed: () => this.#isReleased && this.#end.signal.reason === this.#closed,
     })
-    this.#following = this.#follow(store.position().cursor, range).then(
+    this.#following = this.#follow(positionIn(store.sql).cursor, settings).then(
       () => {
         this.#isReleased ||= to === Infinity
         this.#end.abort(this.#closed)
@@ -83,11 +85,13 @@ export class Replica<Result = Outcome> {
         this.#end.abort(error)
       },
     )
+    onAbort(this.#end.signal, () => queueMicrotask(() => store.close()))
   }
 
   /** The replica's progress and digest. */
   get status(): ReplicaStatus {
-    return { ...this.digest(), height: this.#store.position().height, lag: this.#lag }
+    const { sql } = this.#store
+    return { ...digestIn(sql), height: positionIn(sql).height, lag: this.#lag }
   }
 
   /** Resolves when the lag is 0. @throws ClientError `timeout` or `aborted`; the error that has stopped the replica */
@@ -98,38 +102,42 @@ export class Replica<Result = Outcome> {
     )
   }
 
-  /** Signs the message once for this key, sends it, and resolves to this replica's outcome.
-   *  @throws ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
-   *  `pruned` if it may have been applied, and its outcome is gone.
+  /** Sends the request unless its key is known, and resolves to the outcome of the first message with that key.
+   *  @throws ReplicaError `key-conflict` if that message has other content, and `pruned` if its outcome is gone;
+   *  `expired` after the request's `expiresAt`; `outdated` at version 0.
    *  After any other error, or a crash, repeat the call with the same key. */
   async submit(request: ReplicaRequest, options: RequestOptions): Promise<Result> {
     return JSON.parse(await this.#requests.submit(request, options))
   }
 
-  /** Yields committed outcomes in order and without gaps, whichever process has applied them, until the replica closes.
+  /** Yields committed outcomes in order, whichever process has applied them, until the replica closes. It omits only
+   *  repeated requests.
    *  @throws ReplicaError `pruned` if the next one is gone; the error that has stopped the replica */
   outcomes(options: OutcomesOptions = {}): AsyncGenerator<Applied<Result>, void> {
-    const { after = this.digest().number, signal, ...others } = options
-    warnOfUnknown('outcomes', others, {})
+    const { after = digestIn(this.#store.sql).number, signal, ...others } = options
+    refuseOthers('outcomes', others)
     if (!Number.isSafeInteger(after) || after < 0)
       throw new RangeError(`after: expected a message's number, got ${String(after)}`)
     return guarded(this.#outcomesAfter(after, signal))
   }
 
-  /** The running digest after a message, by default the last; or after the nearest one that is retained. */
+  /** The running digest after a message, by default the last; or after the nearest one that is retained. For the last
+   *  message it adds `tables`, which reads every row; `status` does not. */
   digest(number: number = Number.MAX_SAFE_INTEGER): Digest {
     if (!Number.isInteger(number) || number < 0)
       throw new RangeError(`number: expected a message's number, got ${String(number)}`)
-    return this.#store.digest(number)
+    return digestWithTablesIn(this.#store.sql, number)
   }
 
-  /** Finds the first message at which two replicas differ, with about log₂ of their length in calls of `other`.
+  /** Compares two replicas' tables, or finds the first message at which their outcomes differ, with about log₂ of their
+   *  length in calls of `other`.
    *  @throws ReplicaError `pruned` if they retain no message in common */
   compare(other: DigestSource): Promise<Comparison> {
-    return compare((number) => this.digest(number), other)
+    const own = (number: number) => digestIn(this.#store.sql, number)
+    return compare(own, (number) => this.digest(number).tables, other)
   }
 
-  /** Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key counts as new.
+  /** Deletes the outcomes of blocks before this time, except the last. Their keys stay, and get the error `pruned`.
    *  @throws ClientError `timeout` if the database stays locked for 60 s */
   prune(before: Date): Promise<void> {
     if (!Number.isFinite(before?.getTime?.())) throw new TypeError('before: expected a Date')
@@ -150,7 +158,7 @@ export class Replica<Result = Outcome> {
     if (this.#end.signal.reason !== this.#closed) throw this.#end.signal.reason
   }
 
-  /** Stops using the database. The client and the database stay open. */
+  /** Stops applying messages, and closes the replica's own connection. The client and `db` stay open. */
   async close(): Promise<void> {
     this.#release()
     await this.#following
@@ -177,14 +185,14 @@ export class Replica<Result = Outcome> {
   ): AsyncGenerator<Applied<Result>, void> {
     let last = after
     const isEnded = () => this.#isReleased || signal?.aborted
-    const next = () => (isEnded() ? [] : this.#store.outcomesAfter<Result>(last))
+    const next = () => (isEnded() ? { items: [], last } : outcomesAfter<Result>(this.#store.sql, last))
     while (!isEnded()) {
       const found = await this.#calls
         .run('no outcome has arrived', { signal }, ({ until }) => until(next))
         .catch((error: unknown) => (error === this.#closed ? undefined : Promise.reject(error)))
       if (found === undefined) return
-      last += found.length
-      for (const applied of found) if (!isEnded()) yield applied
+      last = found.last
+      for (const applied of found.items) if (!isEnded()) yield applied
       // A backlog must not hold up the replica, or the program's other work.
       await sleep(0)
     }
@@ -200,10 +208,13 @@ export class Replica<Result = Outcome> {
     throw new ClientError('timeout', `nothing was pruned: ${locked}`, { node: '' })
   }
 
-  async #follow(cursor: Cursor | undefined, { namespaces, from, to }: Range): Promise<void> {
+  async #follow(cursor: Cursor | undefined, { namespaces, from, to }: Settings): Promise<void> {
     if (this.#store.isSuperseded(cursor)) return
     const { signal } = this.#end
     let page: Entry[] = []
+    let latest = 0
+    /** The time spent on pages since the lag was last known to be fresh. */
+    let backlogMs = 0
     for await (const item of this.#diseq.consume({
       namespaces,
       from,
@@ -217,6 +228,7 @@ export class Replica<Result = Outcome> {
     })) {
       if (item.kind === 'message') page.push(item)
       if (item.kind !== 'progress') continue
+      const startMs = performance.now()
       for (let attempt = 0; !this.#commit(page, item); attempt++) {
         this.#isLocked = true
         if (attempt === quietAttempts) console.warn(`diseq: the replica is waiting: ${locked}`)
@@ -224,9 +236,28 @@ export class Replica<Result = Outcome> {
       }
       page = []
       this.#isLocked = false
-      this.#reportedLag = item.lag
+      const pageMs = performance.now() - startMs
+      backlogMs += pageMs
+      // The last page of a backlog may have been prefetched during any of the earlier ones.
+      const isStale = (item.lag === 0 ? backlogMs : pageMs) > staleReportMs
+      if (isStale || item.lag === 0) backlogMs = 0
+      if (isStale && item.height < to) {
+        this.#reportedLag = undefined
+        this.#calls.wake()
+        latest = await this.#latestHeight(namespaces)
+      }
+      this.#reportedLag = item.lag === undefined ? undefined : Math.max(item.lag, latest - item.height)
       this.#calls.wake()
+      // The next page may be at hand, and the program's timers and requests must not wait for the whole backlog.
+      if (this.#reportedLag !== 0) await sleep(0)
     }
+  }
+
+  /** The latest block that any node can prove. Waits while all are down. */
+  async #latestHeight(namespaces: readonly string[]): Promise<number> {
+    for await (const item of this.#diseq.consume({ namespaces, from: 'latest', signal: this.#end.signal }))
+      return item.height
+    return 0
   }
 
   /** False if the database is busy. */

@@ -1,13 +1,13 @@
 // `replicate`: checks its options, opens the store, and starts a replica.
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import type { Connection, Entry } from '../connect/index.ts'
 import { subjectOf } from '../consumer/cursor.ts'
-import { withPortableBindings } from './bindings.ts'
+import { refuseOthers } from './calls.ts'
 import type { Outcome } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import { Replica } from './replica.ts'
+import { missingOwner } from './requests.ts'
+import type { Program } from './rules.ts'
 import { Store } from './store.ts'
-import { withoutNul } from './strict.ts'
 
 /** The options of `replicate`. All replicas of an application must agree on them. */
 export interface ReplicateOptions<Db, Result> {
@@ -18,11 +18,19 @@ export interface ReplicateOptions<Db, Result> {
   readonly apply: (db: Db, message: Entry) => Result
   /** Writes the initial state, once for each database. */
   readonly init?: ((db: Db) => unknown) | undefined
+  /** Names the member that a signing key belongs to, by the tables, or returns nothing. A member's request keys hold
+   *  across its signing keys. It may return `sender` itself. `submit` and `version` need it. */
+  readonly owner?: ((db: Db, sender: string) => string | null | undefined) | undefined
+  /** The highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica stops before
+   *  a message that raises `diseq_rules.version` above it. */
+  readonly version?: number | undefined
+  /** Opens the replica's own connection to the file of `db`, for SQL functions or driver options. The replica closes it. */
+  readonly open?: (() => Db) | undefined
   /** The first block of these namespaces, 1 by default. */
   readonly from?: number | undefined
   /** The replica closes after this block, and at once if the database is past it. */
   readonly to?: number | undefined
-  /** Makes the drivers agree, and refuses a schema on which they cannot. By default such a schema gets a warning. */
+  /** `true` for an application that began before release 0.10.0, whose rules start at version 0. `false` throws. */
   readonly strict?: boolean | undefined
 }
 
@@ -33,41 +41,45 @@ type ReplicaOf<Result> = unknown extends Result
     ? Replica<Result>
     : never
 
-const optionNames: OptionNames<ReplicateOptions<never, never>> = {
-  namespaces: true,
-  apply: true,
-  init: true,
-  from: true,
-  to: true,
-  strict: true,
-}
-
-/** Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
- *  @throws TypeError, RangeError for an invalid option; ReplicaError `bad-database` */
+/** Starts applying the messages of `namespaces` to the database of `db`, each exactly once and in the chain's order. It
+ *  writes on a connection of its own, unless the database is in memory.
+ *  @throws TypeError, RangeError for an invalid or unknown option; ReplicaError `bad-database`, `outdated` */
 export function replicate<Db extends SqliteDatabase, Result = Outcome>(
   diseq: Connection,
   db: Db,
   options: ReplicateOptions<Db, Result>,
 ): ReplicaOf<Result> {
-  const { namespaces, apply, init, from = 1, to = Infinity, strict } = options
-  warnOfUnknown('replicate', options, optionNames)
+  const {
+    namespaces,
+    apply,
+    init,
+    owner,
+    open,
+    version,
+    from = 1,
+    to = Infinity,
+    strict,
+    ...others
+  } = options
+  refuseOthers('replicate', others)
   const subject = subjectOf({ namespaces: namespaces ?? [] })
-  if (typeof apply !== 'function' || [apply, init].some((each) => each?.constructor.name === 'AsyncFunction'))
-    throw new TypeError('apply and init: expected synchronous functions, because they run in a transaction')
+  for (const [name, rule] of Object.entries({ apply: apply ?? null, init, owner, open }))
+    if (rule !== undefined && (typeof rule !== 'function' || rule.constructor.name === 'AsyncFunction'))
+      throw new TypeError(`${name}: expected a synchronous function`)
   if (!Number.isSafeInteger(from) || from < 1)
     throw new RangeError('from: expected a block height, the same for every replica')
   if (to !== Infinity && !(Number.isSafeInteger(to) && to >= from))
     throw new RangeError('to: expected a block height, not before from')
-  if (strict !== undefined && typeof strict !== 'boolean')
-    throw new TypeError('strict: expected true or false')
-  const view = strict ? withPortableBindings(db) : db
-  const store = new Store(db, {
-    apply: (entry) => apply(view, strict ? withoutNul(entry) : entry),
-    init: () => init?.(view),
-    subject,
-    from,
-    to,
-    strict,
-  })
-  return new Replica<Result>(diseq, store, { namespaces: [...namespaces], from, to }) as ReplicaOf<Result>
+  if (strict !== undefined && strict !== true)
+    throw new TypeError(
+      'strict: every replica is strict now, which can change results; stop every member at one block with the option to, and then restart all with strict: true',
+    )
+  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
+    throw new RangeError('version: expected the highest version of the rules that this program knows')
+  if (version && owner === undefined) throw missingOwner('version')
+  const firstVersion = strict || version === 0 ? 0 : 1
+  const program = { apply, init, owner, version: version ?? firstVersion } as Program
+  const store = new Store(db, { ...program, open, subject, from, to, firstVersion })
+  const settings = { namespaces: [...namespaces], from, to, hasOwner: owner !== undefined }
+  return new Replica<Result>(diseq, store, settings) as ReplicaOf<Result>
 }

@@ -1,17 +1,20 @@
-// The rules of `Replica.submit`: a key's message is signed once, and ends with an outcome, as expired, or as pruned.
+// The rules of `Replica.submit`. It stores nothing: the key travels in the message, and every replica skips a repeat, so
+// signing again is always safe.
+import { isBytes, isReserved } from '../../codec/index.ts'
+import { equalBytes } from '../../util/bytes.ts'
+import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
+import { ClientError } from '../core/errors.ts'
 import { sleep } from '../core/signals.ts'
+import { checkMessage, copyOf } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'
-import { checkMessage, copyOf } from '../json/outgoing.ts'
-import { decodeEnvelope, isBytes, isReserved } from '../../codec/index.ts'
-import { type CallLimits, type Connection, NotSequencedError } from '../connect/index.ts'
-import { searchBlocks } from '../consumer/delivery.ts'
-import { assert } from '../../util/assert.ts'
-import { equalBytes } from '../../util/bytes.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
+import { EarlierRequest } from './earlier-requests.ts'
 import { ReplicaError } from './errors.ts'
-import { nextStep, type SettlingFacts, type SettlingStep } from './settling.ts'
-import { firstBlockOf, isLongLived, type Store, type StoredRequest } from './store.ts'
+import { firstUseOf, hashOfKey, hashOfRequest, withHeader } from './keys.ts'
+import { positionIn } from './queries.ts'
+import { busyPauseMs, type Sql } from './sql.ts'
+import type { Store } from './store.ts'
 
 /** A message for `Replica.submit`. */
 export interface ReplicaRequest {
@@ -19,14 +22,14 @@ export interface ReplicaRequest {
   readonly namespace: string
   /** Text is sent as UTF-8. */
   readonly data: string | Uint8Array
-  /** The last block that may include the message, at most 8,192 ahead; by default as for `sign`. A repeated
-   *  request keeps the first. */
+  /** The last block that may include the message, at most 8,192 ahead; by default the request
+   *  is signed again whenever it expires. */
   readonly expiresAt?: number | undefined
 }
 
 /** The options of `Replica.submit`. `timeoutMs` is 60 s by default. */
 export interface RequestOptions extends CallLimits {
-  /** The idempotency key. It is local to this database and this sender. */
+  /** The idempotency key. It belongs to the signing key and its `owner` for good. Its SHA-256 is public. */
   readonly key: string
 }
 
@@ -34,6 +37,7 @@ export interface RequestOptions extends CallLimits {
 interface Host {
   readonly namespaces: readonly string[]
   readonly from: number
+  readonly hasOwner: boolean
   readonly calls: Calls
   /** Aborts when the replica stops. */
   readonly end: AbortSignal
@@ -42,8 +46,27 @@ interface Host {
   readonly isClosed: () => boolean
 }
 
-/** What one call has found out so far. */
-type Learned = { -readonly [Fact in 'searched' | 'reread' | 'sent']: SettlingFacts[Fact] }
+/** The arguments of one call. */
+interface Request {
+  readonly key: string
+  readonly sender: string
+  readonly namespace: string
+  readonly data: Uint8Array
+  readonly expiresAt?: number
+}
+
+/** Returns the outcome as canonical JSON once the replica has it. */
+type Find = () => string | undefined
+
+const atVersion0 =
+  'submit takes no new keys at version 0 of the rules, because a member on an earlier release would misread them; ' +
+  'upgrade every member, give all the options owner and version: 1, and then send a signed message for which apply sets diseq_rules.version to 1'
+
+export function missingOwner(user: string): TypeError {
+  return new TypeError(
+    `${user} needs the option owner, which names the member of a signing key; if keys never rotate, pass owner: (db, sender) => sender`,
+  )
+}
 
 export class Requests {
   readonly #diseq: Connection
@@ -57,33 +80,26 @@ export class Requests {
   }
 
   /** Resolves to the outcome as canonical JSON. */
-  submit(request: ReplicaRequest, options: RequestOptions): Promise<string> {
+  async submit(given: ReplicaRequest, options: RequestOptions): Promise<string> {
     const { key, timeoutMs = defaultTimeoutMs, ...limits } = options ?? {}
-    const { sender, ...message } = this.#checked(request, key, limits)
-    const find = () => this.#find(sender, key, message)
-    const name = `the request ${JSON.stringify(key)}`
-    return this.#host.calls.run(`${name} has no outcome`, { ...limits, timeoutMs }, async (call) => {
-      const { signal, leftMs, until } = call
-      let signedId: string | undefined
-      while (await until(() => find() === undefined)) {
-        this.#host.end.throwIfAborted()
-        // Before block `from`, a message could become final where the replica does not look.
-        await until(() => this.#store.position().height >= this.#host.from - 1 || undefined)
-        await this.#requireNear(call, message.expiresAt)
-        const signedAt = await until(() => this.#store.position().height)
-        const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
-        const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
-        signedId = await until(() => {
-          this.#host.end.throwIfAborted()
-          this.#store.addRequest(sender, key, signed, signedAt)
-          return signed.id
-        })
-      }
-      return this.#settle(call, name, find, signedId)
-    })
+    const request = { ...this.#checked(given, key), key }
+    try {
+      return await this.#host.calls.run(
+        `${nameOf(request)} has no outcome`,
+        { ...limits, timeoutMs },
+        async (call) => {
+          const earlier = await call.until(() => this.#earlier(request) ?? null)
+          return earlier ? this.#settleEarlier(call, request, earlier) : this.#settle(call, request)
+        },
+      )
+    } catch (error) {
+      // The client knows only of this call's message, but an earlier call may have sent the same key.
+      if (error instanceof ClientError && error.status !== 413) Object.assign(error, { mayBecomeFinal: true })
+      throw error
+    }
   }
 
-  #checked(request: ReplicaRequest, key: unknown, options: object) {
+  #checked(request: ReplicaRequest, key: unknown) {
     const { namespace, data, expiresAt } = request
     const sender = this.#diseq.sender?.publicKey
     if (sender === undefined) throw new TypeError('submit needs a key to sign with: pass keyFile to connect')
@@ -91,7 +107,7 @@ export class Requests {
       throw new TypeError('key: expected a non-empty string')
     const isRead = (name: string) =>
       name.endsWith('*') ? namespace.startsWith(name.slice(0, -1)) : namespace === name
-    // The replica would never see such a message, and would report it as expired.
+    // The replica would never see such a message, so the call would never end.
     if (typeof namespace !== 'string' || !this.#host.namespaces.some(isRead))
       throw new RangeError(`namespace: expected one that the replica reads, got ${JSON.stringify(namespace)}`)
     // A node refuses it with the status of an expired message.
@@ -102,149 +118,149 @@ export class Requests {
     // The caller may reuse its buffer.
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
     // The message gets its own timestamp and id, whatever the row has.
-    checkMessage({ ...copyOf(request), data: bytes, timestamp: 0, id: undefined } as OutgoingMessage, options)
+    checkMessage({ ...copyOf(request), data: bytes, timestamp: 0, id: undefined } as OutgoingMessage)
     return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
   }
 
-  /** Throws if the replica is closed, or the key has another message. */
-  #find(
-    sender: string,
-    key: string,
-    wanted: { namespace: string; data: Uint8Array },
-  ): StoredRequest | undefined {
+  /** Throws once the program may have closed the database. */
+  get #sql(): Sql {
     if (this.#host.isClosed()) throw this.#host.end.reason
-    const stored = this.#store.request(sender, key)
-    if (stored !== undefined) {
-      const { namespace, data } = stored.message
-      const content = decodeEnvelope(data)?.content ?? data
-      if (namespace !== wanted.namespace || !equalBytes(content, wanted.data))
-        throw new ReplicaError(
-          'key-conflict',
-          `the key ${JSON.stringify(key)} belongs to a different request`,
-        )
+    return this.#store.sql
+  }
+
+  async #settle(call: Call, request: Request): Promise<string> {
+    const { key, sender, namespace, data, expiresAt } = request
+    const [keyHash, requestHash] = [hashOfKey(key), hashOfRequest(namespace, data)]
+    const find = () => {
+      const first = firstUseOf(this.#sql, { sender, owner: this.#store.ownerOf(sender), keyHash })
+      if (first === undefined) return undefined
+      if (!equalBytes(first.requestHash, requestHash)) throw conflict(request)
+      const outcome = this.#sql.value('SELECT outcome FROM diseq_outcomes WHERE number = ?', first.number)
+      if (outcome === undefined) throw pruned(request)
+      return String(outcome)
     }
-    return stored
+    const message = {
+      namespace,
+      data: withHeader(keyHash, data),
+      ...(expiresAt !== undefined && { expiresAt }),
+    }
+    for (let attempt = 0; ; attempt++) {
+      const known = await call.until(() => find() ?? (this.#maySend() ? null : undefined))
+      if (known !== null) return known
+      await this.#requireNear(call, expiresAt)
+      const [nonce = 0] = crypto.getRandomValues(new Uint32Array(1))
+      const limits = { signal: call.signal, timeoutMs: call.leftMs() }
+      const signed = await this.#diseq.sign({ ...message, timestamp: nonce || 1 }, limits)
+      await this.#send(call, signed, find)
+      const outcome = await this.#outcomeBy(call, signed.expiresAt, find)
+      if (outcome !== null) return outcome
+      if (expiresAt !== undefined) throw new ReplicaError('expired', `${nameOf(request)} has expired`)
+      await sleep(busyPauseMs(attempt), call.signal)
+    }
+  }
+
+  /** @throws ReplicaError `outdated`, TypeError */
+  #maySend(): boolean {
+    this.#host.end.throwIfAborted()
+    const hasKeys = Number(this.#sql.value('SELECT version FROM diseq_rules')) > 0
+    // A replica that is catching up may still reach version 1.
+    if (!hasKeys && this.#host.isCaughtUp()) throw new ReplicaError('outdated', atVersion0)
+    if (hasKeys && !this.#host.hasOwner) throw missingOwner('submit')
+    // Before block `from`, a message could become final where the replica does not look.
+    return hasKeys && positionIn(this.#sql).height >= this.#host.from - 1
   }
 
   /** @throws RangeError if the next block would count the message as unsigned. */
   async #requireNear(call: Call, expiresAt = 0): Promise<void> {
     const isFarFrom = (height: number) => expiresAt > height + signedLifeBlocks
     let { height, cursor } = await call.until(() => {
-      const position = this.#store.position()
+      const position = positionIn(this.#sql)
       return this.#host.isCaughtUp() || !isFarFrom(position.height) ? position : undefined
     })
     if (!isFarFrom(height)) return
     // Even at a lag of 0, the caller may know of blocks that are still on their way to the replica.
     const range = { namespaces: this.#host.namespaces, cursor, signal: deadlineOf(call) }
-    for await (const item of this.#diseq.consume({ ...range, to: 'latest' })) height = item.height
-    if (range.signal.aborted) await call.until<never>(() => undefined)
+    try {
+      for await (const item of this.#diseq.consume({ ...range, to: 'latest' })) height = item.height
+    } finally {
+      // This throws the reason for which the call has ended.
+      if (range.signal.aborted) await call.until<never>(() => undefined)
+    }
     if (isFarFrom(height))
       throw new RangeError(
         `expiresAt: expected a block height up to ${height + signedLifeBlocks}, got ${expiresAt}; the signature would not count`,
       )
   }
 
-  /** Takes the steps of settling.ts, and resolves to the outcome. @param signedId set if this call has signed. */
-  async #settle(
-    call: Call,
-    name: string,
-    find: () => StoredRequest | undefined,
-    signedId: string | undefined,
-  ): Promise<string> {
-    const learned: Learned = { searched: 'none', reread: 'not-yet', sent: 'not-yet' }
-    const taken = new Set<SettlingStep>()
-    let found: string | undefined
-    let failure: unknown
-    const decide = () => {
-      const request = find()
-      // No earlier block has a message that this call has signed.
-      const known =
-        request?.id === signedId ? ({ ...learned, searched: 'all', reread: 'absent' } as const) : learned
-      const outcome = request?.outcome ?? found
-      const step = nextStep({ ...factsOf(request, outcome), ...known, isCaughtUp: this.#host.isCaughtUp() })
-      return step === 'wait' ? undefined : { step, request, outcome }
-    }
-    for (;;) {
-      const { step, request, outcome } = await call.until(decide)
-      assert(!taken.has(step), 'a call takes each step once, and so sends once')
-      taken.add(step)
-      if (step === 'return' && outcome !== undefined) return outcome
-      if (step === 'pruned')
-        throw new ReplicaError('pruned', `${name} may have been applied, but its outcome is pruned`)
-      if (step === 'expired')
-        throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
-      if (step === 'fail') throw failure
-      assert(request !== undefined, 'only a stored request is searched for or sent')
-      if (step === 'reread') learned.reread = (await this.#mayBeMissing(call, request)) ? 'maybe' : 'absent'
-      else if (step === 'send') [learned.sent, failure] = await this.#send(call, request)
-      else {
-        learned.searched = step === 'search-all' ? 'all' : 'recent'
-        found = await this.#search(call, request, learned.searched)
-      }
-    }
-  }
-
-  /** Resolves to the result, and the error if there is one. */
+  /** Resolves to the height at which a node reports the message as final, if one does. */
   async #send(
     { signal, leftMs, until }: Call,
-    request: StoredRequest,
-  ): Promise<[SettlingFacts['sent'], unknown?]> {
-    // Read first: later pruning takes the request with it.
-    const missingHeight = await until(() => this.#store.missingHeight())
+    message: MessageInput,
+    find: Find,
+  ): Promise<number | undefined> {
     try {
-      const { height } = await this.#diseq.send(request.message, {
-        wait: 'final',
-        signal,
-        timeoutMs: leftMs(),
-      })
-      return [height <= missingHeight ? 'missing' : height < firstBlockOf(request) ? 'early' : 'done']
+      return (await this.#diseq.send(message, { wait: 'final', signal, timeoutMs: leftMs() })).height
     } catch (error) {
-      return [isHearsay(error) ? 'done' : 'failed', error]
+      if (isHearsay(error) || (await until(() => find() !== undefined))) return undefined
+      throw error
     }
   }
 
-  /** Finds the outcome of a request from another database.
-   *  @param depth `all` follows `recent`, for the blocks before its signature counts. Release 0.6.0 accepted such an
-   *  `expiresAt`. */
-  async #search(
-    { leftMs, until }: Call,
-    request: StoredRequest,
-    depth: 'recent' | 'all',
-  ): Promise<string | undefined> {
-    if (depth === 'recent') return (await until(() => this.#store.search(request) ?? null)) ?? undefined
-    if (firstBlockOf(request) === 1) return undefined
-    for (let after = 0; ; leftMs()) {
-      const found = await until(() => this.#store.searchAfter(request.id, after))
-      if (typeof found !== 'number') return found ?? undefined
-      after = found
-      await sleep(0)
-    }
+  /** Resolves to null if the replica has applied that block without finding the outcome. */
+  #outcomeBy({ until }: Call, height: number, find: Find): Promise<string | null> {
+    return until(() => {
+      // Read first, because another process may commit in between.
+      const isOver = positionIn(this.#sql).height >= height
+      return find() ?? (isOver ? null : undefined)
+    })
   }
 
-  /** Whether a request without an outcome may be final. The database speaks only for the blocks whose outcomes it has,
-   *  so the others are read again. */
-  async #mayBeMissing(call: Call, request: StoredRequest): Promise<boolean> {
-    const { until } = call
-    const from = firstBlockOf(request)
-    const last = Math.min(request.message.expiresAt, await until(() => this.#store.missingHeight()))
-    if (last < from) return false
-    const range = { namespaces: this.#host.namespaces, from, signal: deadlineOf(call) }
-    const found = await searchBlocks(this.#diseq.consume(range), new Set([request.id]), last)
-    // Without a result, the call or the connection has ended, and `until` throws the reason.
-    return found === undefined ? until<never>(() => undefined) : found === 'pruned' || found.size > 0
+  /** This member's request of version 0 with that key. */
+  #earlier(request: Request): EarlierRequest | undefined {
+    const all = EarlierRequest.withKey(this.#sql, request.key)
+    if (all.length === 0) return undefined
+    const ownerOf = ({ sender }: { sender: string }) => this.#store.ownerOf(sender)
+    const owner = ownerOf(request)
+    const own =
+      all.find(({ sender }) => sender === request.sender) ??
+      all.find((each) => owner !== null && ownerOf(each) === owner)
+    if (own?.has(request.namespace, request.data) === false) throw conflict(request)
+    // Where `owner` cannot tell, an equal request may be this member's from before a rotation.
+    const mayBeOwn = (each: EarlierRequest) =>
+      each.has(request.namespace, request.data) && (owner === null || ownerOf(each) === null)
+    if (own === undefined && all.some(mayBeOwn))
+      throw new ReplicaError(
+        'pruned',
+        `${nameOf(request)} may have been applied at version 0, under a signing key for which owner names nobody`,
+      )
+    return own
+  }
+
+  async #settleEarlier(call: Call, request: Request, earlier: EarlierRequest): Promise<string> {
+    const find = () => earlier.outcomeIn(this.#sql)
+    const known = await call.until(() => find() ?? (this.#host.isCaughtUp() ? null : undefined))
+    if (known !== null) return known
+    const { expiresAt } = earlier.message
+    const { height } = positionIn(this.#sql)
+    if (earlier.isUnsendable(this.#sql)) throw pruned(request)
+    const final = height < expiresAt ? await this.#send(call, earlier.message, find) : undefined
+    const outcome = await this.#outcomeBy(call, final ?? expiresAt, find)
+    if (outcome !== null) return outcome
+    if (final !== undefined || earlier.mayBePruned(this.#sql)) throw pruned(request)
+    throw new ReplicaError('expired', `${nameOf(request)} of version 0 has expired; submit it with a new key`)
   }
 }
 
-function factsOf(
-  request: StoredRequest | undefined,
-  outcome: string | undefined,
-): Pick<SettlingFacts, 'stored' | 'wasApplied' | 'isLongLived'> {
-  const pending = request === undefined ? 'gone' : request.blocksLeft <= 0 ? 'over' : 'open'
-  return {
-    stored: outcome === undefined ? pending : 'outcome',
-    wasApplied: request?.wasApplied === true,
-    isLongLived: request !== undefined && isLongLived(request),
-  }
+function nameOf({ key }: Request): string {
+  return `the request ${JSON.stringify(key)}`
+}
+
+function conflict({ key }: Request): ReplicaError {
+  return new ReplicaError('key-conflict', `the key ${JSON.stringify(key)} belongs to a different request`)
+}
+
+function pruned(request: Request): ReplicaError {
+  return new ReplicaError('pruned', `${nameOf(request)} may have been applied, but its outcome is pruned`)
 }
 
 /** A node that reports `expired` (422) may be faulty, and one that has pruned (410) does not know. Only the replica can

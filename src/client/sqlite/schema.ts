@@ -1,57 +1,36 @@
-// Finds what in a schema is known to split replicas. test/vectors/replica-tables.json holds Python to the same findings.
-import { callProblems, tokensOf, unquoted } from './determinism.ts'
-import { ofApplication, type Sql } from './sql.ts'
+// The replica's tables, and their migration from releases before 0.10.0. python/diseq/_replica_schema.py has the same.
+import { badDatabase } from './errors.ts'
+import type { Sql } from './sql.ts'
 
-/** Comments, literals and quoted names. */
-const inert = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|(?:'[^']*')+|"[^"]*"|`[^`]*`|\[[^\]]*\]/g
+/** As every release has created them. `diseq_requests` holds the keys of version 0, and gets no new rows. */
+export const firstTables = `
+  CREATE TABLE diseq_state (height INTEGER NOT NULL, cursor TEXT, is_applying INTEGER NOT NULL);
+  INSERT INTO diseq_state VALUES (0, NULL, 1);
+  CREATE TABLE IF NOT EXISTS diseq_outcomes (number INTEGER PRIMARY KEY, height INTEGER NOT NULL,
+    time INTEGER NOT NULL, id TEXT NOT NULL, outcome TEXT NOT NULL, digest BLOB NOT NULL);
+  CREATE TABLE IF NOT EXISTS diseq_requests (sender TEXT NOT NULL, key TEXT NOT NULL, id TEXT NOT NULL UNIQUE,
+    namespace TEXT NOT NULL, data BLOB NOT NULL, timestamp INTEGER NOT NULL, expires_at INTEGER NOT NULL,
+    number INTEGER, PRIMARY KEY (sender, key))`
 
-const hazards: readonly (readonly [pattern: RegExp, problem: string])[] = [
-  [/^create virtual|^create table(?![\s\S]*\)[^)]*\bstrict\b[^)]*$)/, 'is not STRICT'],
-  [/(?<!\bnot) deferrable initially deferred\b/, 'has a deferred foreign key'],
-  [/\b(conflict |or |raise ?\( ?)rollback\b/, 'can roll back the transaction'],
-]
-const foreignKey = [/\breferences\b/, 'has a foreign key, which only some drivers enforce'] as const
-
-interface Definition {
-  readonly name: string
-  readonly isView: boolean
-  readonly text: string
-  readonly tokens: readonly string[]
+/** Completes a new database, or migrates an earlier one. */
+export function laterTables(from: number, version: number): string {
+  return `
+    ALTER TABLE diseq_state ADD first_height INTEGER NOT NULL DEFAULT ${from};
+    ALTER TABLE diseq_state ADD first_version INTEGER NOT NULL DEFAULT ${version};
+    CREATE TABLE diseq_rules (version INTEGER NOT NULL) STRICT;
+    INSERT INTO diseq_rules VALUES (${version});
+    CREATE TABLE diseq_keys (holder NOT NULL, key BLOB NOT NULL, request BLOB NOT NULL, number INTEGER NOT NULL,
+      PRIMARY KEY (holder, key)) WITHOUT ROWID;
+    CREATE INDEX IF NOT EXISTS diseq_requests_by_key ON diseq_requests (key)`
 }
 
-/** One phrase for each finding in the tables, the triggers, and the views that triggers use. */
-export function schemaProblems(sql: Sql, isStrict: boolean): string[] {
-  const patterns = isStrict ? hazards : [...hazards, foreignKey]
-  return affectingTables(definitionsOf(sql)).flatMap(({ name, text, tokens }) => {
-    const words = wordsOf(text)
-    const found = patterns.filter(([pattern]) => pattern.test(words)).map(([, problem]) => problem)
-    return [...found, ...callProblems(sql, tokens)].map((problem) => `${name} ${problem}`)
-  })
-}
-
-function definitionsOf(sql: Sql): Definition[] {
-  const query = `SELECT rowid AS position, name, type, sql FROM sqlite_master
-    WHERE rowid > ? AND type IN ('table', 'trigger', 'view') AND ${ofApplication} ORDER BY rowid LIMIT 1`
-  const definitions: Definition[] = []
-  for (let row = sql.row(query, 0); row !== undefined; row = sql.row(query, Number(row.position))) {
-    const text = String(row.sql)
-    definitions.push({ name: String(row.name), isView: row.type === 'view', text, tokens: tokensOf(text) })
-  }
-  return definitions
-}
-
-/** A view that no trigger reads, even through other views, may serve the application's queries as it likes. */
-function affectingTables(all: readonly Definition[]): Definition[] {
-  const reached = new Set(all.filter(({ isView }) => !isView))
-  for (const { tokens } of reached) {
-    const names = new Set(tokens[1] === 'table' ? [] : tokens.map(unquoted))
-    for (const each of all) if (names.has(each.name.toLowerCase())) reached.add(each)
-  }
-  return all.filter((each) => reached.has(each))
-}
-
-/** In lower case with single spaces. Literals and quoted names are emptied. */
-function wordsOf(definition: string): string {
-  const emptied = (text: string) => (/^[-/]/.test(text) ? ' ' : " '' ")
-  return definition.toLowerCase().replace(inert, emptied).replaceAll(')', ') ').replace(/\s+/g, ' ')
+/** A program must be able to rebuild its database, so it must start at the version at which the database did.
+ *  @param firstVersion that of the program's new databases. */
+export function requireSameStart(sql: Sql, firstVersion: number): void {
+  if (firstVersion === 0 || !sql.has('diseq_state')) return
+  if (!Number(sql.row('SELECT * FROM diseq_state')?.first_version))
+    throw badDatabase(
+      'this application began at version 0 of the rules, as all did before release 0.10.0, so its program must pass strict: true. ' +
+        'If it ran without that option, its results can change: stop every member at one block with the option to, and then restart all with strict: true',
+    )
 }

@@ -1,12 +1,12 @@
-// The replica's own queries on the user's connection.
+// The replica's own queries on a connection.
 import type { SqliteDatabase, SqliteStatement, SqliteValue } from './ports.ts'
 
 /** Integers are bigints if the user has configured the connection that way. */
-export type Row = Readonly<Record<string, SqliteValue | bigint | null>>
+export type Row = Readonly<Record<string, SqliteValue | bigint>>
 
-/** Selects the application's rows of `sqlite_master`. */
-export const ofApplication =
-  "name NOT GLOB 'sqlite_*' AND name NOT IN ('diseq_state', 'diseq_outcomes', 'diseq_requests')"
+/** Selects the application's tables by their `name`. */
+export const ofApplication = `name NOT GLOB 'sqlite_*'
+  AND name NOT IN ('diseq_state', 'diseq_outcomes', 'diseq_requests', 'diseq_rules', 'diseq_keys')`
 
 export const busyTimeoutMs = 5_000
 /** Another worker usually holds the lock for one commit, so the first pauses are short. */
@@ -53,16 +53,54 @@ export class Sql {
     return (this.prepared(sql).get(...values) ?? undefined) as Row | undefined
   }
 
+  rows(sql: string, ...values: SqliteValue[]): Iterable<Row> {
+    const statement = this.prepared(sql) as { iterate?(...values: SqliteValue[]): Iterable<Row> }
+    if (statement.iterate === undefined) throw wrongDriver()
+    return statement.iterate(...values)
+  }
+
+  /** The first column of the first row. */
+  value(sql: string, ...values: SqliteValue[]): Row[string] | undefined {
+    return Object.values(this.row(sql, ...values) ?? {})[0]
+  }
+
+  /** Most pragmas run when they are compiled, so their statements cannot be reused. */
+  pragma(text: string): Row[string] | undefined {
+    return Object.values(this.db.prepare(`PRAGMA ${text}`).get() ?? {})[0]
+  }
+
+  has(table: string): boolean {
+    return this.row('SELECT 1 FROM main.sqlite_master WHERE name = ?', table) !== undefined
+  }
+
+  get isInTransaction(): boolean {
+    const isOpen = this.db.isTransaction ?? this.db.inTransaction
+    if (isOpen === undefined) throw wrongDriver()
+    return isOpen
+  }
+
+  /** Reads one state of the database, although other processes commit, and keeps no change. */
+  snapshot<T>(read: () => T): T {
+    this.db.exec('SAVEPOINT diseq_snapshot')
+    try {
+      return read()
+    } finally {
+      if (this.isInTransaction) this.db.exec('ROLLBACK TO diseq_snapshot; RELEASE diseq_snapshot')
+    }
+  }
+
   /** Fails instead of waiting for a lock, because SQLite's wait blocks the whole thread. */
   atOnce<T>(work: () => T): T {
-    // This pragma runs when it is compiled, so its statements cannot be reused.
-    const pragma = (value = '') => this.db.prepare(`PRAGMA busy_timeout ${value}`).get() as Row
-    const { timeout } = pragma()
-    pragma('= 0')
+    const timeoutMs = this.pragma('busy_timeout')
+    this.pragma('busy_timeout = 0')
     try {
       return work()
     } finally {
-      pragma(`= ${timeout}`)
+      this.pragma(`busy_timeout = ${timeoutMs}`)
     }
   }
+}
+
+function wrongDriver(): TypeError {
+  return new TypeError('db: expected a connection of node:sqlite or better-sqlite3')
 }

@@ -1,49 +1,77 @@
-// The strict setting: it gives every driver the same pragmas and text, and refuses what would still split replicas.
+// Gives every driver the same settings, and refuses state that a restart would lose or that only a commit would check.
 // python/diseq/_replica_strict.py is its counterpart.
-import type { Entry } from '../connect/index.ts'
-import { ReplicaError } from './errors.ts'
-import { schemaProblems } from './schema.ts'
-import { busyTimeoutMs, isBusy, type Sql } from './sql.ts'
+import { badDatabase } from './errors.ts'
+import { replaceFunctions } from './functions.ts'
+import { ofApplication, type Sql } from './sql.ts'
 
-/** Those that change what a statement does, and whose default a driver or a build of SQLite may choose. */
-const pragmas = [
-  'foreign_keys = ON',
-  'recursive_triggers = OFF',
-  'ignore_check_constraints = OFF',
-  'legacy_alter_table = OFF',
-  'reverse_unordered_selects = OFF',
-  'count_changes = OFF',
-  'full_column_names = OFF',
-  'short_column_names = ON',
+/** The flags that change what a statement does, and whose default a driver or a build of SQLite may choose. */
+const flags = Object.entries({
+  foreign_keys: 1,
+  defer_foreign_keys: 0,
+  recursive_triggers: 0,
+  ignore_check_constraints: 0,
+  legacy_alter_table: 0,
+  reverse_unordered_selects: 0,
+  count_changes: 0,
+  full_column_names: 0,
+  short_column_names: 1,
+  trusted_schema: 1,
+})
+const hasOtherLike = "SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"
+
+/** Comments, literals and quoted names. */
+const inert = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|(?:'[^']*')+|"[^"]*"|`[^`]*`|\[[^\]]*\]/g
+/** Both act on the whole transaction, so their effect would depend on where a page ends. */
+const hazards: readonly (readonly [pattern: RegExp, problem: string])[] = [
+  [/(?<!\bnot) deferrable initially deferred\b/, 'has a deferred foreign key'],
+  [/\b(conflict |or |raise ?\( ?)rollback\b/, 'can roll back the transaction'],
 ]
 
 export class Strictness {
   readonly #sql: Sql
-  #checkedVersion: unknown
+  #checkedSchema: unknown
+  #mayConfigure: boolean
 
-  /** Configures the connection. */
-  constructor(sql: Sql) {
+  /** Configures the connection. @param isShared whether the rules can reach it without passing `notice`. */
+  constructor(sql: Sql, isShared: boolean) {
     this.#sql = sql
-    if (sql.row('PRAGMA encoding')?.encoding !== 'UTF-8') throw refusal('the database is not in UTF-8')
-    this.#useWal()
-    for (const pragma of pragmas) sql.db.exec(`PRAGMA ${pragma}`)
-    const hasOtherLike = () => sql.row("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'") !== undefined
+    this.#mayConfigure = isShared
+    this.#setFlags()
+    replaceFunctions(sql)
+  }
+
+  /** Undoes what a failed message has done to the connection, which a rollback does not. */
+  reset(): void {
+    for (const { name } of [...this.#sql.rows('SELECT name FROM pragma_database_list WHERE seq > 1')])
+      this.#sql.prepared('DETACH ?').run(String(name))
+    this.#setFlags()
+  }
+
+  #setFlags(): void {
+    const sql = this.#sql
+    for (const [name, value] of flags) sql.db.exec(`PRAGMA ${name} = ${value}`)
     // This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
-    if (hasOtherLike()) sql.db.exec('PRAGMA case_sensitive_like = OFF')
-    if (hasOtherLike()) throw refusal('SQLite cannot reset LIKE during a query; finish every query first')
+    if (sql.row(hasOtherLike)) sql.db.exec('PRAGMA case_sensitive_like = OFF')
+    if (sql.row(hasOtherLike))
+      throw badDatabase('SQLite cannot reset LIKE during a query; finish every query first')
   }
 
-  /** Cheap unless the schema has changed. @throws ReplicaError `bad-database` */
+  /** Reading all settings costs more than most rules, so it starts with the first text that could change one. */
+  notice(text: string): void {
+    this.#mayConfigure ||= /\b(pragma|attach|temp|temporary|createTagStore)\b/i.test(text)
+  }
+
+  /** Call after each message, because a later one may undo the problem. @throws ReplicaError `bad-database` */
   check(): void {
-    const version = this.#sql.row('PRAGMA schema_version')?.schema_version
-    const problems = version === this.#checkedVersion ? [] : schemaProblems(this.#sql, true)
-    if (this.#sql.row('PRAGMA defer_foreign_keys')?.defer_foreign_keys)
-      problems.push('foreign keys must not be deferred')
-    if (problems.length > 0) throw refusal(problems.join('; '))
-    this.#checkedVersion = version
+    const schema = this.#sql.row('PRAGMA schema_version')?.schema_version
+    const problem =
+      (schema === this.#checkedSchema ? undefined : this.#problemOfSchema()) ??
+      (this.#mayConfigure ? this.#problemOfConnection() : undefined)
+    if (problem !== undefined) throw badDatabase(problem)
+    this.#checkedSchema = schema
   }
 
-  /** Runs the user's code. A savepoint ends with its transaction, so it reveals a commit that is followed by `BEGIN`. */
+  /** Runs the rules. A savepoint ends with its transaction, so it reveals a commit that is followed by `BEGIN`. */
   guard(work: () => void): void {
     this.#sql.db.exec('SAVEPOINT diseq_guard')
     work()
@@ -51,36 +79,32 @@ export class Strictness {
       this.#sql.db.exec('RELEASE diseq_guard')
     } catch (error) {
       if (!String(error).includes('no such savepoint')) throw error
-      throw refusal('apply and init must not commit or roll back; use a savepoint')
+      throw badDatabase('apply and init must not commit or roll back; use a savepoint')
     }
   }
 
-  /** SQLite ignores the busy timeout when two connections switch at once, so an empty transaction does the waiting. */
-  #useWal(): void {
-    for (const endMs = performance.now() + busyTimeoutMs; ; ) {
-      try {
-        this.#sql.db.exec('PRAGMA main.journal_mode = WAL')
-        return
-      } catch (error) {
-        if (!isBusy(error) || performance.now() > endMs) throw error
-        this.#sql.db.exec('BEGIN IMMEDIATE; ROLLBACK')
-      }
+  #problemOfSchema(): string | undefined {
+    const query = `SELECT name, sql FROM sqlite_master WHERE type IN ('table', 'trigger') AND ${ofApplication}`
+    for (const { name, sql } of [...this.#sql.rows(query)]) {
+      const words = wordsOf(String(sql))
+      for (const [pattern, problem] of hazards) if (pattern.test(words)) return `${name} ${problem}`
     }
+    return undefined
+  }
+
+  #problemOfConnection(): string | undefined {
+    const sql = this.#sql
+    const changed = flags.find(([name, value]) => Number(sql.value(`PRAGMA ${name}`)) !== value)?.[0]
+    if (changed || sql.row(hasOtherLike))
+      return `the rules must not change PRAGMA ${changed ?? 'case_sensitive_like'}`
+    const outside = sql.value(`SELECT 'the TEMP ' || type || ' ' || name FROM sqlite_temp_master
+      WHERE name NOT GLOB 'sqlite_*' UNION ALL SELECT 'the attached database ' || name FROM pragma_database_list WHERE seq > 1`)
+    return outside ? `${outside} is not replicated; keep all state in the main database` : undefined
   }
 }
 
-/** Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
-export function withoutNul(entry: Entry): Entry {
-  if (!entry.content.includes(0) && !entry.namespace.includes('\0')) return entry
-  const replaced = (text: string) => text.replaceAll('\0', '\ufffd')
-  const copy = { ...entry, namespace: replaced(entry.namespace), text: replaced(entry.text) }
-  return Object.defineProperty(copy, 'json', {
-    get: () => entry.json,
-    set: (value: unknown) => Reflect.set(entry, 'json', value),
-    configurable: true,
-  })
-}
-
-function refusal(why: string): ReplicaError {
-  return new ReplicaError('bad-database', `strict: ${why}`)
+/** In lower case with single spaces. Literals and quoted names are emptied. */
+function wordsOf(definition: string): string {
+  const emptied = (text: string) => (/^[-/]/.test(text) ? ' ' : " '' ")
+  return definition.toLowerCase().replace(inert, emptied).replaceAll(')', ') ').replace(/\s+/g, ' ')
 }

@@ -1,8 +1,8 @@
-// A digest of tables. test/vectors/replica-tables.json defines it, and holds Python to the same bytes.
+// A digest of tables. docs/reference/replica-formats.md defines it, and test/vectors/replica-tables.json has examples.
 import { sha256 } from '#crypto'
 import { toHex } from '../../crypto/portable/hex.ts'
 import type { SqliteDatabase, SqliteValue } from './ports.ts'
-import { ofApplication, type Row, Sql } from './sql.ts'
+import { ofApplication, Sql } from './sql.ts'
 
 const encoder = new TextEncoder()
 
@@ -11,7 +11,9 @@ const encoder = new TextEncoder()
  *  @throws RangeError for an unknown table. */
 export function digestTables(db: SqliteDatabase, tables?: readonly string[]): string {
   const sql = new Sql(db)
-  const all = namesIn(sql, `sqlite_master WHERE type = 'table' AND ${ofApplication}`)
+  // A virtual table's shadow tables, such as a full-text index, depend on where transactions ended.
+  const kinds = "schema = 'main' AND type IN ('table', 'virtual')"
+  const all = namesIn(sql, `pragma_table_list WHERE ${kinds} AND ${ofApplication}`)
   const unknown = tables?.find((name) => !all.includes(name))
   if (unknown !== undefined) throw new RangeError(`tables: the application has no table ${quoted(unknown)}`)
   let digest = '0'.repeat(64)
@@ -29,10 +31,7 @@ function* linesOf(sql: Sql, table: string): Generator<string> {
   )
   const order = columns.map((_, at) => at + 1)
   let isFirst = true
-  for (const row of rowsOf(
-    sql,
-    `SELECT ${cells.join()} FROM main.${quoted(table)} ORDER BY ${order.join()}`,
-  )) {
+  for (const row of sql.rows(`SELECT ${cells.join()} FROM main.${quoted(table)} ORDER BY ${order.join()}`)) {
     if (isFirst) yield [quoted(table), ...columns].join()
     isFirst = false
     yield Object.values(row).map(cellOf).join()
@@ -48,16 +47,9 @@ function cellOf(value: unknown): string {
 }
 
 function namesIn(sql: Sql, source: string, ...values: SqliteValue[]): string[] {
-  return Array.from(rowsOf(sql, `SELECT name FROM ${source} ORDER BY name`, ...values), ({ name }) =>
+  return Array.from(sql.rows(`SELECT name FROM ${source} ORDER BY name`, ...values), ({ name }) =>
     String(name),
   )
-}
-
-function rowsOf(sql: Sql, query: string, ...values: SqliteValue[]): Iterable<Row> {
-  const statement = sql.prepared(query) as { iterate?(...values: SqliteValue[]): Iterable<Row> }
-  if (statement.iterate === undefined)
-    throw new TypeError('db: expected a connection of node:sqlite or better-sqlite3')
-  return statement.iterate(...values)
 }
 
 function quoted(name: string): string {

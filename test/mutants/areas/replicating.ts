@@ -3,52 +3,9 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
-    name: 'applied-request-called-expired',
-    patch: { file: 'client/sqlite/settling.ts', from: ' || (mustBeAbsent && wasApplied)', to: '' },
-    killedBy: 'no facts make a request expire or be resent while a block may have it',
-  },
-  {
-    name: 'unlisted-functions-allowed',
-    patch: { file: 'client/sqlite/determinism.ts', from: 'return isBuiltIn ?', to: 'return false ?' },
-    killedBy: 'a strict replica refuses the schemas of the vectors',
-  },
-  {
-    name: 'request-found-by-number-only',
-    patch: { file: 'client/sqlite/store.ts', from: 'row?.id === request.id ?', to: 'false ?' },
-    killedBy: 'a request from another database finds its outcome by id',
-  },
-  {
-    name: 'request-pruned-by-number',
-    patch: {
-      file: 'client/sqlite/store.ts',
-      from: '(SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id)',
-      to: '(SELECT id FROM diseq_requests o',
-    },
-    killedBy: 'a request from another database finds its outcome by id',
-  },
-  {
-    name: 'expired-in-missing-blocks',
-    patch: { file: 'client/sqlite/requests.ts', from: 'if (last < from) return false', to: 'return false' },
-    killedBy: 'a request in blocks whose outcomes the database lacks',
-  },
-  {
-    name: 'requests-pruned-with-the-snapshot',
-    patch: {
-      file: 'client/sqlite/store.ts',
-      from: 'number = ?`, number - 1)',
-      to: 'number = ?`, number)',
-    },
-    killedBy: 'a request in blocks whose outcomes the database lacks',
-  },
-  {
-    name: 'forgotten-request-resent',
-    patch: { file: 'client/sqlite/store.ts', from: 'blocksLeft > signedLifeBlocks', to: 'false' },
-    killedBy: 'a request that nodes may have forgotten',
-  },
-  {
     name: 'locked-replica-looks-current',
     patch: { file: 'client/sqlite/replica.ts', from: ' && !this.#isLocked', to: '' },
-    killedBy: 'a replica does not look current during an unfinished read',
+    killedBy: 'and does not look current meanwhile',
   },
   {
     name: 'replica-without-nodes-looks-current',
@@ -69,11 +26,6 @@ export default [
     name: 'contact-with-a-lagging-node',
     patch: { file: 'client/consumer/contact.ts', from: 'report.height >= this.#height() && ', to: '' },
     killedBy: 'does not make it current',
-  },
-  {
-    name: 'stale-signature-stored',
-    patch: { file: 'client/sqlite/store.ts', from: 'if (!isStale) ', to: '' },
-    killedBy: 'a request that has outlived its signature',
   },
   {
     name: 'cut-off-replica-looks-current',
@@ -101,24 +53,9 @@ export default [
     killedBy: 'the step before a change of namespaces ends',
   },
   {
-    name: 'far-expiry-called-expired',
-    patch: { file: 'client/sqlite/settling.ts', from: "searched === 'recent' && mayBeEarly", to: 'false' },
-    killedBy: 'an imported request with a far expiry',
-  },
-  {
-    name: 'outcomes-skip-pruned',
-    patch: { file: 'client/sqlite/store.ts', from: 'Number(row.number) !== number', to: 'false' },
-    killedBy: 'following outcomes fails at a pruned one',
-  },
-  {
     name: 'integers-bound-as-real',
     patch: { file: 'client/sqlite/bindings.ts', from: ' || Number.isSafeInteger(value)', to: '' },
-    killedBy: 'a strict replica binds values as Python does',
-  },
-  {
-    name: 'foreign-keys-left-to-the-driver',
-    patch: { file: 'client/sqlite/strict.ts', from: "'foreign_keys = ON',", to: '' },
-    killedBy: 'a strict replica turns on foreign keys',
+    killedBy: 'a replica binds values as Python does',
   },
   {
     name: 'half-an-emoji-read',
@@ -129,5 +66,92 @@ export default [
     name: 'new-namespaces-start-within-a-block',
     patch: { file: 'client/sqlite/store.ts', from: ' + Math.sign(cursor.next.index)', to: '' },
     killedBy: 'namespaces change at a block in which apply has failed',
+  },
+  {
+    name: 'unlisted-functions-allowed',
+    patch: { file: 'client/sqlite/functions.ts', from: '!allowed.has(name) &&', to: 'false &&' },
+    killedBy: 'a replica stops at the statements of the vectors',
+  },
+  {
+    name: 'temp-table-allowed',
+    patch: { file: 'client/sqlite/strict.ts', from: 'this.#mayConfigure ||=', to: 'this.#mayConfigure &&=' },
+    killedBy: "a replica's own connection refuses the same statements",
+  },
+  {
+    name: 'foreign-keys-left-to-the-driver',
+    patch: { file: 'client/sqlite/strict.ts', from: 'foreign_keys: 1,', to: '' },
+    killedBy: 'a replica turns on foreign keys',
+  },
+  {
+    name: 'last-rowid-depends-on-the-page',
+    patch: {
+      file: 'client/sqlite/store.ts',
+      from: 'INTO diseq_outcomes SELECT * FROM diseq_outcomes WHERE number = ?',
+      to: 'INTO diseq_outcomes SELECT * FROM diseq_outcomes WHERE 0 = ?',
+    },
+    killedBy: 'do not depend on where pages end',
+  },
+  {
+    name: 'outer-read-unnoticed',
+    patch: {
+      file: 'client/sqlite/connections.ts',
+      from: 'if (hasRead(given)) throw',
+      to: 'if (false) throw',
+    },
+    killedBy: "rules that use the program's connection are refused",
+  },
+  {
+    name: 'wal-left-behind',
+    patch: { file: 'client/sqlite/store.ts', from: 'checkpoint(this.#sql) ||', to: 'true ||' },
+    killedBy: 'a replica leaves an empty WAL',
+  },
+  {
+    name: 'repeated-key-applied',
+    patch: { file: 'client/sqlite/rules.ts', from: 'first ? repeatOutcome', to: 'false ? repeatOutcome' },
+    killedBy: 'although it is repeated from an empty file',
+  },
+  {
+    name: 'key-lost-at-a-rotation',
+    patch: { file: 'client/sqlite/rules.ts', from: 'owner: this.ownerOf(sender)', to: 'owner: null' },
+    killedBy: "a key holds across an owner's signing keys",
+  },
+  {
+    name: 'header-read-at-version-0',
+    patch: { file: 'client/sqlite/rules.ts', from: 'this.#version > 0 ?', to: 'true ?' },
+    killedBy: 'only from version 1',
+  },
+  {
+    name: 'unknown-version-applied',
+    patch: { file: 'client/sqlite/rules.ts', from: 'version > this.#program.version', to: 'false' },
+    killedBy: 'a replica starts only at a version that it knows',
+  },
+  {
+    name: 'tables-not-compared',
+    patch: { file: 'client/sqlite/compare.ts', from: 'tables === last.tables', to: 'true' },
+    killedBy: 'are equal only if their tables are',
+  },
+  {
+    name: 'stale-lag-reported',
+    patch: { file: 'client/sqlite/replica.ts', from: 'latest - item.height', to: '0' },
+    killedBy: 'a lag that has waited behind apply',
+  },
+  {
+    name: 'earlier-request-found-by-number-only',
+    patch: {
+      file: 'client/sqlite/earlier-requests.ts',
+      from: 'this.#id, this.#searched)',
+      to: 'this.#id, last)',
+    },
+    killedBy: 'an earlier request from another database finds its outcome by id',
+  },
+  {
+    name: 'earlier-request-expired-in-missing-blocks',
+    patch: { file: 'client/sqlite/requests.ts', from: ' || earlier.mayBePruned(this.#sql)', to: '' },
+    killedBy: 'an earlier request from another database finds its outcome by id',
+  },
+  {
+    name: 'outcomes-skip-pruned',
+    patch: { file: 'client/sqlite/queries.ts', from: 'Number(rows[0].number) !== after + 1', to: 'false' },
+    killedBy: 'following outcomes fails at a pruned one',
   },
 ] satisfies Mutant[]

@@ -1,4 +1,4 @@
-// A strict replica that stores and quotes all of each message. replica.py is the same program.
+// A replica that stores and quotes all of each message. replica.py is the same program.
 import { createRequire } from 'node:module'
 import { DatabaseSync } from 'node:sqlite'
 import { connect, digestTables, replicate } from 'diseq'
@@ -28,7 +28,7 @@ function apply(db, { number, namespace, sender, text, content, json }) {
 
 const Database = driver ? createRequire(import.meta.url)(driver) : DatabaseSync
 const [diseq, db] = [await connect({ nodes: [node], genesisFile }), new Database(file)]
-const options = { init: () => db.exec(rules.schema.join(';')), apply, strict: true }
+const options = { init: (db) => db.exec(rules.schema.join(';')), apply }
 await replicate(diseq, db, { ...options, namespaces: ['app'], to: Number(changeHeight) }).join()
 const replica = replicate(diseq, db, {
   ...options,

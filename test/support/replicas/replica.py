@@ -1,4 +1,4 @@
-"""A strict replica that stores and quotes all of each message. replica.mjs is the same program."""
+"""A replica that stores and quotes all of each message. replica.mjs is the same program."""
 
 import json
 import sqlite3
@@ -36,8 +36,8 @@ def apply(db: sqlite3.Connection, entry: diseq.Entry) -> object:
     return [*results, run('cancel', entry.number)]
 
 
-client, db = diseq.Client(node, trust=diseq.Trust(genesis)), sqlite3.connect(file, check_same_thread=False)
-options = {'init': init, 'apply': apply, 'strict': True}
+client, db = diseq.Client(node, trust=diseq.Trust(genesis)), sqlite3.connect(file)
+options = {'init': init, 'apply': apply}
 diseq.replicate(client, db, **options, namespaces=['app'], last=int(change_height)).join()
 with diseq.replicate(client, db, **options, namespaces=['app/*', 'app'], first=int(change_height) + 1) as replica:
     replica.caught_up()

@@ -1,6 +1,6 @@
 // `replicate` with the real consumer, on nodes in this process.
 import assert from 'node:assert/strict'
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
@@ -35,9 +35,8 @@ async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':
   defer(t, () => db.close())
   const replica = replicate(diseq, db, {
     namespaces: ['log'],
-    init: () => db.exec('CREATE TABLE lines (text TEXT)'),
-    apply: (_, { id }) => Number(db.prepare('INSERT INTO lines VALUES (?)').run(id).lastInsertRowid),
-    strict: false,
+    init: (db) => db.exec('CREATE TABLE lines (text TEXT)'),
+    apply: (db, { id }) => Number(db.prepare('INSERT INTO lines VALUES (?)').run(id).lastInsertRowid),
     ...options,
   })
   defer(t, () => replica.close())
@@ -100,7 +99,7 @@ test('namespaces change only at the block after the last, and the digest continu
   const before = await run({ to: 3 })
   assert.equal((await Array.fromAsync(before.outcomes())).length, 5)
   await before.join()
-  const [digest, namespaces] = [before.digest(), ['other', 'log']]
+  const [digest, namespaces] = [before.status.digest, ['other', 'log']]
   node.first = 3
   for (const from of [1, 3, 5])
     await assert.rejects(run({ namespaces, from }), {
@@ -110,7 +109,7 @@ test('namespaces change only at the block after the last, and the digest continu
   for (const _ of ['changed', 'restarted']) {
     const after = await run({ namespaces, from: 4 })
     await after.caughtUp()
-    assert.deepEqual([after.digest(5), after.status.number], [digest, 8])
+    assert.deepEqual([after.digest(5).digest, after.status.number], [digest, 8])
   }
 })
 
@@ -163,22 +162,44 @@ test('a replica closes with its client, also before its last block', async (t) =
   }
 })
 
-// Release 0.6.0 applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1.
-test('a database of release 0.6.0 resumes with its digest, its keys and its schema', async (t) => {
+/** Each release has applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1. Ann has three requests there. */
+function earlierFile(t: TestContext, release: string): string {
   const file = join(tempDir(t), 'app.sqlite')
-  copyFileSync(new URL('../../../data/replica-of-0.6.0.sqlite', import.meta.url), file)
-  using other = new DatabaseSync(file)
-  const schema = () => other.prepare('SELECT * FROM sqlite_master').all()
-  const before = schema()
+  copyFileSync(new URL(`../../../data/replica-of-${release}.sqlite`, import.meta.url), file)
+  return file
+}
+
+test('an earlier database with a deferred foreign key is refused before it is migrated', async (t) => {
+  const file = earlierFile(t, '0.6.0')
+  using db = new DatabaseSync(file)
+  db.exec('CREATE TABLE late (a PRIMARY KEY REFERENCES late DEFERRABLE INITIALLY DEFERRED)')
   const nodes = { 'http://a': new ChainNode(await logChain()) }
-  const [{ replica }, { replica: fresh }] = [await start(t, nodes, file), await start(t, nodes)]
-  await Promise.all([replica.caughtUp(), fresh.caughtUp()])
-  assert.deepEqual(replica.status, fresh.status)
-  assert.equal(fresh.digest(5).digest, '4999958005a85313ab1ece85c12874343ae9bf4ebe720c5a41bf491f3c6eff63')
-  const submit = (data: string, key: string) => replica.submit({ namespace: 'log', data }, { key })
-  assert.deepEqual([await submit('two', 'applied'), await submit('revoked', 'pending')], [5, 6])
-  await assert.rejects(submit('lost', 'expired'), { code: 'expired' })
-  nodes['http://a'].first = 3
-  await assert.rejects(submit('lost', 'expired'), { name: 'ReplicaError', code: 'pruned' })
-  assert.deepEqual(schema(), before)
+  await assert.rejects(start(t, nodes, file, { strict: true }), /late has a deferred foreign key/)
+  assert.equal(db.prepare("SELECT 1 FROM sqlite_master WHERE name = 'diseq_rules'").get(), undefined)
 })
+
+for (const release of ['0.6.0', '0.9.0'])
+  test(`a database of release ${release} resumes with its digest and its keys, but only with strict: true`, async (t) => {
+    const [file, nodes] = [earlierFile(t, release), { 'http://a': new ChainNode(await logChain()) }]
+    const bytes = readFileSync(file)
+    await assert.rejects(start(t, nodes, file), {
+      code: 'bad-database',
+      message: /stop every member at one block/,
+    })
+    assert.deepEqual(readFileSync(file), bytes)
+    const [{ replica, diseq }, fresh] = await Promise.all(
+      [file, ':memory:'].map((each) => start(t, nodes, each, { strict: true })),
+    )
+    const sign = t.mock.method(diseq, 'sign').mock
+    const submit = (data: string, key: string) => replica.submit({ namespace: 'log', data }, { key })
+    assert.deepEqual(await Promise.all([submit('two', 'applied'), submit('revoked', 'pending')]), [5, 6])
+    await Promise.all([replica.caughtUp(), fresh.replica.caughtUp()])
+    assert.deepEqual(replica.digest(), fresh.replica.digest())
+    assert.equal(replica.digest(5).digest, '4999958005a85313ab1ece85c12874343ae9bf4ebe720c5a41bf491f3c6eff63')
+    await assert.rejects(submit('lost', 'expired'), { code: 'pruned' })
+    await assert.rejects(submit('other', 'applied'), { code: 'key-conflict' })
+    await assert.rejects(submit('new', 'new'), { code: 'outdated' })
+    await replica.prune(new Date(8e15))
+    await assert.rejects(submit('two', 'applied'), { code: 'pruned' })
+    assert.equal(sign.callCount(), 0)
+  })

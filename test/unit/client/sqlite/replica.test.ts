@@ -1,53 +1,14 @@
 // `replicate` on a model log. test/full/ledger.test.ts has real nodes, kills and Python.
 import assert from 'node:assert/strict'
-import fs from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { type TestContext, test } from 'node:test'
-import { ClientError } from '../../../../src/client/index.ts'
-import { type Entry, NotSequencedError } from '../../../../src/client/connect/index.ts'
-import { type ReplicateOptions, replicate } from '../../../../src/client/sqlite/index.ts'
-import { ModelLog } from '../../../support/model-log.ts'
-import { defer, tempDir } from '../../../support/scope.ts'
+import { test } from 'node:test'
+import type { Entry } from '../../../../src/client/connect/index.ts'
+import { type Digest, replicate } from '../../../../src/client/sqlite/index.ts'
+import { aFile, append, logOf, silence, start } from '../../../support/replicas/model-replica.ts'
 import { waitFor } from '../../../support/wait.ts'
 
-function append(db: DatabaseSync, { text }: Entry): unknown {
-  db.prepare('INSERT INTO lines VALUES (?)').run(text)
-  return { text, count: Number(db.prepare('SELECT count(*) AS n FROM lines').get()?.n) }
-}
-
-type Options = Partial<ReplicateOptions<DatabaseSync, unknown>> & { sender?: string }
-
-function start(t: TestContext, log: ModelLog, file = ':memory:', { sender, ...options }: Options = {}) {
-  const db = new DatabaseSync(file)
-  defer(t, () => db.close())
-  const init = () => db.exec('CREATE TABLE lines (text TEXT) STRICT')
-  const replica = replicate(log.connect(sender), db, { namespaces: ['app'], init, apply: append, ...options })
-  defer(t, () => replica.close())
-  return {
-    db,
-    replica,
-    lines: () =>
-      db
-        .prepare('SELECT text FROM lines')
-        .all()
-        .map(({ text }) => text)
-        .join(' '),
-    submit: (data: string, key: string, timeoutMs?: number) =>
-      replica.submit({ namespace: 'app', data }, { key, timeoutMs }),
-    atTip: () => waitFor('the last block is applied', () => replica.status.height === log.blocks.length),
-  }
-}
-
-/** Each argument is a block, and each of its words a message. */
-function logOf(...blocks: string[]): ModelLog {
-  const log = new ModelLog()
-  for (const block of blocks) log.add(...block.split(' ').filter(Boolean))
-  return log
-}
-
-const aFile = (t: TestContext) => join(tempDir(t), 'app.sqlite')
-const silence = (t: TestContext) => t.mock.method(console, 'error', () => undefined).mock
+const running = ({ number, digest }: Digest) => ({ number, digest })
 
 test('a replica shows its lag, catches up, and resumes with the same digest as one that never stopped', async (t) => {
   const [log, file] = [logOf('a b', '', 'c'), aFile(t)]
@@ -56,9 +17,9 @@ test('a replica shows its lag, catches up, and resumes with the same digest as o
   const other = start(t, log)
   assert.deepEqual(first.replica.status, { number: 0, digest: '0'.repeat(64), height: 0, lag: undefined })
   while (first.replica.status.height === 0) await undefined
-  assert.deepEqual(first.replica.status, { ...first.replica.digest(2), height: 1, lag: 2 })
+  assert.deepEqual(first.replica.status, { ...running(first.replica.digest(2)), height: 1, lag: 2 })
   await first.replica.caughtUp()
-  assert.deepEqual(first.replica.status, { ...first.replica.digest(3), height: 3, lag: 0 })
+  assert.deepEqual(first.replica.status, { ...running(first.replica.digest(3)), height: 3, lag: 0 })
   await first.replica.close()
   await first.replica.join()
   await assert.rejects(first.replica.caughtUp(), { code: 'aborted' })
@@ -70,54 +31,25 @@ test('a replica shows its lag, catches up, and resumes with the same digest as o
   assert.deepEqual(second.replica.status, other.replica.status)
 })
 
-test('a replica makes commits durable, and waits for locks', async (t) => {
-  using db = new DatabaseSync(aFile(t))
-  db.exec('PRAGMA synchronous = NORMAL')
-  await replicate(logOf().connect(), db, { namespaces: ['app'], apply: append }).close()
-  const settings = ['synchronous', 'fullfsync', 'busy_timeout'].flatMap((name) =>
-    Object.entries(db.prepare(`PRAGMA ${name}`).get() ?? {}),
-  )
-  assert.deepEqual(Object.fromEntries(settings), { synchronous: 3, fullfsync: 1, timeout: 5_000 })
-})
-
-test('a replica does not make SQLite sync a directory if the file system cannot', (t) => {
-  t.mock.method(fs, 'fsyncSync', () => {
-    throw new Error('EINVAL: invalid argument, fsync')
-  })
-  const { db } = start(t, logOf(), aFile(t))
-  assert.equal(db.prepare('PRAGMA synchronous').get()?.synchronous, 2)
-})
-
-test("submit ignores a row's own timestamp and id", async (t) => {
-  const { replica } = start(t, logOf())
-  const rows = [
-    { namespace: 'app', data: 'a', timestamp: Number.NaN },
-    { namespace: 'app', data: 'DmRpc2VxLzEvc2lnbmVk', id: 'ab'.repeat(32) },
-  ]
-  t.mock.method(console, 'warn', () => undefined)
-  for (const [at, row] of rows.entries())
-    assert.deepEqual(await replica.submit(row, { key: `${at}` }), { text: row.data, count: at + 1 })
-})
-
 test('a replica gives its connection a journal that can roll back', async (t) => {
   const apply = (db: DatabaseSync) => db.exec('SAVEPOINT s; DELETE FROM lines; ROLLBACK TO s; RELEASE s')
   for (const [file, mode, expected] of [
-    [aFile(t), 'off', 'memory'],
-    [aFile(t), 'memory', 'memory'],
-    [aFile(t), 'wal', 'wal'],
+    [aFile(t), 'off', 'wal'],
+    [aFile(t), 'memory', 'wal'],
+    [aFile(t), 'delete', 'wal'],
     [':memory:', 'off', 'memory'],
   ] as const) {
     using db = new DatabaseSync(file, { defensive: false } as object)
     db.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE lines (text TEXT) STRICT`)
     db.exec("INSERT INTO lines VALUES ('kept')")
-    await using replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply })
+    await using replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply, open: () => db })
     await replica.caughtUp()
     const found = db.prepare('SELECT * FROM lines, pragma_journal_mode').get()
     assert.deepEqual({ ...found }, { text: 'kept', journal_mode: expected })
   }
 })
 
-test('two replicas on one database apply each message once, and sign once for a key', async (t) => {
+test('two replicas on one database apply each message and each key once', async (t) => {
   const [log, file] = [logOf('a b', 'c', 'd e'), aFile(t)]
   log.pageBlocks = 2
   const both = [start(t, log, file), start(t, log, file)]
@@ -126,29 +58,16 @@ test('two replicas on one database apply each message once, and sign once for a 
   assert.equal(both[0].lines(), 'a b c d e f')
 })
 
-test('a replica waits while another connection holds the write lock', async (t) => {
-  const [log, file] = [logOf('a'), aFile(t)]
-  const { db, lines, atTip } = start(t, log, file)
-  await atTip()
-  db.exec('PRAGMA busy_timeout = 0')
-  using holder = new DatabaseSync(file)
-  holder.exec('BEGIN IMMEDIATE')
-  const attempts = t.mock.method(db, 'exec').mock
-  log.add('b')
-  await waitFor('the replica has tried twice', () => attempts.callCount() >= 2)
-  holder.exec('COMMIT')
-  await atTip()
-  assert.equal(lines(), 'a b')
-})
-
 test('a database is refused for other namespaces, and a connection with an open transaction too', async (t) => {
   silence(t)
   const [log, file] = [logOf('a'), aFile(t)]
   const [first, second] = [start(t, log, file), start(t, log, file, { namespaces: ['*'] })]
   await assert.rejects(second.replica.join(), { code: 'bad-database', message: /other namespaces/ })
   first.db.exec('BEGIN')
-  await assert.rejects(first.submit('b', 'k'), { code: 'bad-database', message: /open transaction/ })
-  assert.deepEqual([first.db.isTransaction, log.sent], [true, []])
+  assert.throws(() => replicate(log.connect(), first.db, { namespaces: ['app'], apply: append }), {
+    code: 'bad-database',
+    message: /open transaction/,
+  })
 })
 
 const failures: Record<string, () => unknown> = {
@@ -174,7 +93,7 @@ for (const [name, fail] of Object.entries(failures))
     )
     assert.equal(await replica.join().catch(({ entry }) => entry.text), 'bad')
     assert.deepEqual([lines(), errors.callCount()], ['a b', 1])
-    assert.deepEqual(replica.status, { ...replica.digest(2), height: 1, lag: undefined })
+    assert.deepEqual(replica.status, { ...running(replica.digest(2)), height: 1, lag: undefined })
     const fixed = start(t, log, file)
     await fixed.submit('d', 'k')
     assert.equal(fixed.lines(), 'a b bad c d')
@@ -213,271 +132,6 @@ for (const statement of ['COMMIT', 'ROLLBACK', 'ROLLBACK; BEGIN'])
     assert.throws(() => start(t, log, file), { code: 'bad-database', message: /rebuild it/ })
   })
 
-test('a replica recovers from a failure at any of its writes, and applies a request once', async (t) => {
-  silence(t)
-  let failedCount = 0
-  // The countdown stays positive once a run has fewer writes than that.
-  for (let countdown = 0; countdown <= 0; failedCount++) {
-    const log = logOf('a b', 'c')
-    using db = new DatabaseSync(':memory:')
-    countdown = failedCount + 1
-    const step = <T>(run: () => T) => (--countdown === 0 ? assert.fail('disk full') : run())
-    const failing = {
-      exec: (sql: string) => step(() => db.exec(sql)),
-      prepare: (sql: string) => ({
-        run: (...values: never[]) => step(() => db.prepare(sql).run(...values)),
-        get: (...values: never[]) => db.prepare(sql).get(...values),
-      }),
-      get inTransaction() {
-        return db.isTransaction
-      },
-    }
-    const run = async () => {
-      const init = () => failing.exec('CREATE TABLE lines (text TEXT) STRICT')
-      const apply = (_: unknown, entry: Entry) => step(() => append(db, entry))
-      await using replica = replicate(log.connect(), failing, { namespaces: ['app'], init, apply })
-      return await replica.submit({ namespace: 'app', data: 'd' }, { key: 'k' })
-    }
-    assert.deepEqual(await run().catch(run), { text: 'd', count: 4 }, `write ${failedCount}`)
-    assert.equal(log.blocks.length, 3)
-  }
-  assert.ok(failedCount > 20)
-})
-
-test('a key stands for one message: equal content under another key counts, and other content is refused', async (t) => {
-  const log = logOf()
-  const { replica, submit, lines } = start(t, log, ':memory:', { namespaces: ['app', 'more/*'] })
-  // Even if two requests draw the same nonce.
-  const nonces = t.mock.method(crypto, 'getRandomValues').mock
-  for (const call of [0, 1]) nonces.mockImplementationOnce(() => Uint32Array.of(7), call)
-  await Promise.all([submit('é', 'one'), submit('é', 'two')])
-  assert.deepEqual(await submit('é', 'one'), { text: 'é', count: 1 })
-  await assert.rejects(submit('e', 'one'), { code: 'key-conflict' })
-  await assert.rejects(replica.submit({ namespace: 'more/x', data: 'é' }, { key: 'one' }), {
-    code: 'key-conflict',
-  })
-  const racing = await Promise.allSettled([submit('x', 'three'), submit('y', 'three')])
-  assert.deepEqual(
-    racing.map((each) => each.reason?.code),
-    [undefined, 'key-conflict'],
-  )
-  assert.deepEqual([lines(), log.sent.length], ['é é x', 3])
-})
-
-test('a request expires when the replica passes its last block, whatever a node says', async (t) => {
-  const log = logOf()
-  const { submit, atTip } = start(t, log)
-  const verdicts = [
-    new ClientError('refused', 'expired', { node: 'node', status: 422 }),
-    new NotSequencedError({ id: 'id', state: 'expired' }),
-  ]
-  log.onSend = () => Promise.reject(verdicts[log.sent.length % 2])
-  const [late, lost] = [submit('late', 'late'), submit('lost', 'lost')]
-  await waitFor('both are sent', () => log.sent.length === 2)
-  log.add()
-  log.add()
-  await atTip()
-  await assert.rejects(submit('lost', 'lost', 20), { code: 'timeout' })
-  log.add(log.sent[0])
-  await assert.rejects(lost, { code: 'expired' })
-  assert.deepEqual(await late, { text: 'late', count: 1 })
-  await assert.rejects(submit('lost', 'lost'), { code: 'expired' })
-})
-
-test('a node that has pruned does not end a request', async (t) => {
-  const log = logOf()
-  log.onSend = () => Promise.reject(new ClientError('refused', 'pruned', { node: 'node', status: 410 }))
-  await assert.rejects(start(t, log).submit('a', 'k', 100), { code: 'timeout' })
-})
-
-test('a request ends at a refusal, at its signal and at close', async (t) => {
-  const log = logOf()
-  const { replica, submit } = start(t, log)
-  log.onSend = () => Promise.reject(new ClientError('refused', 'too large', { node: 'node', status: 413 }))
-  await assert.rejects(submit('a', 'k'), { status: 413 })
-  log.onSend = () => undefined
-  const caller = new AbortController()
-  const aborted = replica.submit({ namespace: 'app', data: 'a' }, { key: 'k', signal: caller.signal })
-  const closed = assert.rejects(submit('a', 'k', Infinity), { code: 'aborted', message: /closed/ })
-  await waitFor('both are sent', () => log.sent.length === 3)
-  caller.abort()
-  await assert.rejects(aborted, { code: 'aborted' })
-  await Promise.all([replica.close(), closed])
-})
-
-test('nothing is sent that the replica would not read', async (t) => {
-  const log = logOf('before')
-  const { replica, submit, lines } = start(t, log, ':memory:', { from: 3 })
-  await assert.rejects(
-    replica.submit({ namespace: 'app/x', data: 'a' }, { key: 'k' }),
-    /^RangeError: namespace/,
-  )
-  await assert.rejects(submit('a', ''), /^TypeError: key/)
-  await assert.rejects(submit('a', 'k', 20), { code: 'timeout' })
-  assert.deepEqual(log.sent, [])
-  log.add('before')
-  log.add('first')
-  await submit('a', 'k')
-  assert.equal(lines(), 'first a')
-  assert.throws(() => start(t, log, ':memory:', { apply: async () => 1 }), /^TypeError: apply/)
-  assert.throws(() => start(t, log, ':memory:', { namespaces: 'app' as never }), /^RangeError: namespaces/)
-})
-
-test('a request for a reserved namespace fails at once, although a pattern matches it', async (t) => {
-  const log = logOf()
-  log.onSend = () => Promise.reject(new ClientError('refused', 'reserved', { node: 'node', status: 422 }))
-  const { replica } = start(t, log, ':memory:', { namespaces: ['*'] })
-  await assert.rejects(
-    replica.submit({ namespace: 'diseq/x', data: 'a' }, { key: 'k', timeoutMs: 1_000 }),
-    /^RangeError: namespace: "diseq\/x" is reserved/,
-  )
-})
-
-test('a copy of the database starts another member, whose keys are its own', async (t) => {
-  const [log, copy] = [logOf('a'), aFile(t)]
-  const first = start(t, log)
-  await first.submit('b', 'k')
-  first.db.prepare('VACUUM INTO ?').run(copy)
-  const late = start(t, log, copy, { sender: 'b' })
-  assert.deepEqual(await late.submit('b', 'k'), { text: 'b', count: 3 })
-  await first.atTip()
-  assert.deepEqual(await late.replica.compare((at) => first.replica.digest(at)), {
-    result: 'equal',
-    number: 3,
-  })
-})
-
-test('a replay with corrected rules keeps the keys', async (t) => {
-  const [log, file] = [logOf('a'), aFile(t)]
-  const wrong = start(t, log, file, { apply: () => undefined })
-  assert.equal(await wrong.submit('b', 'k'), null)
-  for (const _ of [1, 2, 3]) log.add()
-  await wrong.replica.close()
-  wrong.db.exec('DROP TABLE lines; DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
-  assert.deepEqual(await start(t, log, file).submit('b', 'k'), { text: 'b', count: 2 })
-})
-
-test('pruning keeps the digest and pending requests, and never turns an outcome into an expiry', async (t) => {
-  const log = logOf()
-  const [{ replica, db, submit, atTip }, whole] = [start(t, log), start(t, log)]
-  const keys = () =>
-    db
-      .prepare('SELECT key FROM diseq_requests ORDER BY key')
-      .all()
-      .map(({ key }) => key)
-  replica.prune(new Date())
-  await submit('a', 'applied')
-  log.onSend = () => Promise.reject(new ClientError('unreachable', 'down', { node: 'node' }))
-  await assert.rejects(submit('b', 'expired'), { code: 'unreachable' })
-  for (const text of 'cdef') log.add(text)
-  await assert.rejects(submit('g', 'pending'), { code: 'unreachable' })
-  await atTip()
-  replica.prune(new Date(1_000))
-  assert.deepEqual([keys(), replica.digest(1).number], [['applied', 'expired', 'pending'], 1])
-  replica.prune(new Date(1_001))
-  assert.deepEqual([keys(), replica.digest(1).number], [['expired', 'pending'], 2])
-  replica.prune(new Date())
-  assert.deepEqual([keys(), replica.digest(1).number], [['pending'], 5])
-  log.add(log.sent[2])
-  await Promise.all([atTip(), whole.atTip()])
-  assert.deepEqual(await submit('g', 'pending'), { text: 'g', count: 6 })
-  assert.deepEqual(replica.status, whole.replica.status)
-})
-
-test('pruning keeps a key that expired after its date, in a quiet application', async (t) => {
-  const log = logOf('a')
-  const { replica, submit, atTip } = start(t, log)
-  await atTip()
-  log.onSend = () => Promise.reject(new ClientError('unreachable', 'down', { node: 'node' }))
-  await assert.rejects(submit('b', 'first'), { code: 'unreachable' })
-  for (const _ of 'cdef') log.add()
-  log.add('b')
-  await atTip()
-  await replica.prune(new Date(1_500))
-  await assert.rejects(submit('b', 'first'), { code: 'expired' })
-})
-
-/** A member has sent `paid`, which is in block 2, and `lost`. It returns with its requests to another's database. */
-async function returning(t: TestContext, number: number | null, laterBlocks: string, options?: Options) {
-  const [log, file] = [logOf('a'), aFile(t)]
-  const old = start(t, log, file)
-  await old.submit('paid', 'paid')
-  log.onSend = () => Promise.reject(new Error('down'))
-  await assert.rejects(old.submit('lost', 'lost'))
-  await old.replica.close()
-  log.onSend = () => undefined
-  old.db.prepare("UPDATE diseq_requests SET number = ? WHERE key = 'paid'").run(number)
-  for (const text of laterBlocks) log.add(text)
-  const member = start(t, log, ':memory:', options)
-  await member.atTip()
-  const addRequests = () => {
-    member.db.prepare('ATTACH ? AS old').run(file)
-    member.db.exec('INSERT INTO diseq_requests SELECT * FROM old.diseq_requests')
-  }
-  const verdictOf = (key: string) => member.submit(key, key, 5_000).catch(({ code }) => code)
-  return { ...member, addRequests, verdictOf }
-}
-
-test('a request from another database finds its outcome by id, and is pruned only with it', async (t) => {
-  for (const number of [null, 1, 2, 9])
-    for (const later of ['bcd', '']) {
-      const { replica, addRequests, verdictOf } = await returning(t, number, later)
-      addRequests()
-      replica.prune(new Date(2_000))
-      assert.deepEqual(await verdictOf('paid'), { text: 'paid', count: 2 })
-      if (later) assert.equal(await verdictOf('lost'), 'expired')
-    }
-})
-
-test('a request in blocks whose outcomes the database lacks is neither expired nor new', async (t) => {
-  for (const number of [null, 2])
-    for (const later of ['bcde', 'b'])
-      for (const from of [1, 3]) {
-        const { replica, addRequests, verdictOf } = await returning(t, number, later, { from })
-        if (from === 1) replica.prune(new Date())
-        addRequests()
-        replica.prune(new Date(1_000))
-        assert.equal(await verdictOf('paid'), 'pruned')
-        if (later !== 'b') assert.equal(await verdictOf('lost'), 'expired')
-      }
-})
-
-test('a request that nodes may have forgotten is resent only by a replica that has caught up', async (t) => {
-  const [log, file] = [logOf(...Array(50).fill('')), aFile(t)]
-  const request = { namespace: 'app', data: 'a' }
-  log.lifeBlocks = 1e6
-  log.onSend = (message) => log.add(message)
-  const first = start(t, log, file)
-  await first.replica.submit(request, { key: 'k' })
-  await first.replica.close()
-  first.db.exec('DROP TABLE lines; DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
-  first.db.exec('UPDATE diseq_requests SET number = NULL')
-  log.pageBlocks = 1
-  const { replica, lines } = start(t, log, file)
-  await replica.submit(request, { key: 'k' })
-  assert.equal(log.sent.length, 1)
-  log.onSend = (message) => (log.sent.length === 2 ? assert.fail('down') : log.add(message))
-  await assert.rejects(replica.submit(request, { key: 'l' }), /down/)
-  await replica.submit(request, { key: 'l' })
-  assert.equal(lines(), 'a a')
-})
-
-test('a replica does not look current during an unfinished read, and resumes after it', async (t) => {
-  const [log, file] = [logOf('a b'), aFile(t)]
-  const [reader, writer] = [start(t, log, file), start(t, log, file)]
-  reader.db.exec('PRAGMA journal_mode = WAL')
-  await reader.replica.caughtUp()
-  const query = reader.db.prepare('SELECT text FROM lines')
-  const rows = query.iterate()
-  rows.next()
-  await writer.submit('c', 'c')
-  assert.deepEqual([reader.replica.status.number, reader.replica.status.lag], [2, undefined])
-  await assert.rejects(reader.submit('d', 'd', 20), { code: 'timeout', message: /not read to its end/ })
-  rows.return?.()
-  await reader.replica.caughtUp()
-  assert.equal(query.all().length, 3)
-})
-
 test('a replica waits for an open iterator of better-sqlite3', async (t) => {
   silence(t)
   const log = logOf('a')
@@ -493,78 +147,14 @@ test('a replica waits for an open iterator of better-sqlite3', async (t) => {
   assert.equal(lines(), 'a b')
 })
 
-/** The other writer is on the same thread, so a statement that waited for it would hang the test. */
-const waitForEver = `PRAGMA busy_timeout = ${2 ** 31 - 1}`
-
-test('a request waits for another writer without blocking the thread', async (t) => {
-  for (const mode of ['WAL', 'DELETE']) {
-    const [log, file] = [logOf(), aFile(t)]
-    const { db, submit } = start(t, log, file)
-    db.exec(`PRAGMA journal_mode = ${mode}`)
-    using holder = new DatabaseSync(file)
-    holder.exec('BEGIN EXCLUSIVE')
-    db.exec(waitForEver)
-    const waiting = submit('b', 'b')
-    log.add('a')
-    await assert.rejects(submit('c', 'c', 20), { code: 'timeout', message: /database is locked/ })
-    holder.exec('COMMIT')
-    assert.deepEqual(await waiting, { text: 'b', count: 2 })
-  }
-})
-
-test('a request that has outlived its signature while waiting for a lock is signed again', async (t) => {
-  const log = logOf()
-  const { db, submit, atTip } = start(t, log)
-  await atTip()
-  db.function('guard', () => (log.blocks.length < 3 ? assert.fail('database is locked') : null))
-  db.exec('CREATE TEMP TRIGGER guard BEFORE INSERT ON diseq_requests BEGIN SELECT guard(); END')
-  const exec = t.mock.method(db, 'exec').mock
-  const outcome = submit('a', 'k').catch(({ code }) => code)
-  await waitFor('it waits', () => exec.calls.some(({ arguments: [sql] }) => sql === 'ROLLBACK'))
-  for (const _ of [1, 2, 3]) log.add()
-  assert.deepEqual(await outcome, { text: 'a', count: 1 })
-})
-
-test('a request with an expiry at which its signature would not count is refused', async (t) => {
-  const log = logOf('a', 'b', 'c')
-  log.pageBlocks = 1
-  const { replica } = start(t, log)
-  const submit = (expiresAt: number) =>
-    replica.submit({ namespace: 'app', data: 'd', expiresAt }, { key: 'k' })
-  await assert.rejects(submit(8_196), /^RangeError: expiresAt: expected a block height up to 8195/)
-  assert.deepEqual(await submit(8_195), { text: 'd', count: 4 })
-})
-
-test('an expiry counts from the latest block, even if that has not reached the replica', async (t) => {
-  const log = logOf('a')
-  const { replica } = start(t, log)
-  await replica.caughtUp()
-  log.blocks.push([])
-  const outcome = replica.submit({ namespace: 'app', data: 'b', expiresAt: 8_194 }, { key: 'k' })
-  assert.deepEqual(await outcome.catch(String), { text: 'b', count: 2 })
-})
-
-test('an imported request with a far expiry finds its outcome before and after that block', async (t) => {
-  for (const number of [null, 9])
-    for (const laterBlocks of [2_000, 9_000]) {
-      const log = Object.assign(logOf(), { lifeBlocks: 9_000, pageBlocks: 1e6 })
-      const { db, submit, atTip } = start(t, log)
-      await submit('a', 'k')
-      log.add('b')
-      for (let count = 0; count < laterBlocks; count++) log.add()
-      await atTip()
-      db.prepare('UPDATE diseq_requests SET number = ?').run(number)
-      assert.deepEqual(await submit('a', 'k', 5_000).catch(String), { text: 'a', count: 1 })
-    }
-})
-
+// The other writer is on the same thread, so a statement that waited for it would hang the test.
 test('pruning waits for another writer without blocking the thread, and close waits for it', async (t) => {
   const file = aFile(t)
-  const { db, replica } = start(t, logOf('a', 'b'), file)
+  const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
+  const { replica } = start(t, logOf('a', 'b'), file, { open })
   await replica.caughtUp()
   using holder = new DatabaseSync(file)
   holder.exec('BEGIN IMMEDIATE')
-  db.exec(waitForEver)
   const pruning = replica.prune(new Date())
   holder.exec('COMMIT')
   await replica.close()
@@ -635,7 +225,7 @@ test('a comparison finds a wrong outcome at any message, however far either repl
       const other = await replicaOf(7, 1, wrong)
       const expected =
         wrong > length
-          ? { result: 'equal', number: length }
+          ? { result: length === 7 ? 'equal' : 'same-outcomes', number: length }
           : {
               result: wrong <= oldest && oldest > 1 ? 'diverged-earlier' : 'diverged',
               number: Math.max(wrong, oldest),
@@ -657,4 +247,170 @@ test('a comparison finds a wrong outcome at any message, however far either repl
     short.compare(() => ({ number: 3, digest: 'Not Found' })),
     TypeError,
   )
+})
+
+test('replicas with equal outcomes are equal only if their tables are, and say if those were not compared', async (t) => {
+  const log = logOf('a b')
+  const [own, other] = [start(t, log, aFile(t)), start(t, log)]
+  await Promise.all([own.atTip(), other.atTip()])
+  const resultWith = async (change: object) =>
+    (await own.replica.compare((at) => ({ ...other.replica.digest(at), ...change }))).result
+  assert.equal(await resultWith({}), 'equal')
+  assert.equal(await resultWith({ tables: undefined }), 'same-outcomes')
+  await assert.rejects(resultWith({ tables: 'none' }), TypeError)
+  own.db.exec("UPDATE lines SET text = 'c' WHERE text = 'b'")
+  assert.equal(await resultWith({}), 'tables-differ')
+  assert.deepEqual(Object.keys(own.replica.digest(1)), ['number', 'digest'])
+})
+
+test('a replica waits for another writer without blocking the thread, and does not look current meanwhile', async (t) => {
+  const [log, file] = [logOf('a'), aFile(t)]
+  const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
+  const { db, replica, submit } = start(t, log, file, { open })
+  await replica.caughtUp()
+  db.exec('BEGIN IMMEDIATE')
+  const waiting = submit('b', 'b')
+  await waitFor('the lag is unknown', () => replica.status.lag === undefined)
+  await assert.rejects(submit('c', 'c', 20), { code: 'timeout', message: /database is locked/ })
+  db.exec('COMMIT')
+  assert.deepEqual(await waiting, { text: 'b', count: 2 })
+})
+
+test("neither a query nor a rollback on the program's connection affects the replica", async (t) => {
+  const file = aFile(t)
+  const { db, replica, submit, lines } = start(t, logOf('a b'), file)
+  await replica.caughtUp()
+  const rows = db.prepare('SELECT text FROM lines').iterate()
+  rows.next()
+  await submit('c', 'c')
+  assert.ok(statSync(`${file}-wal`).size > 0)
+  rows.return?.()
+  await waitFor('the WAL is empty', () => statSync(`${file}-wal`).size === 0)
+  db.exec('BEGIN')
+  await submit('d', 'd')
+  db.exec('ROLLBACK')
+  assert.equal(lines(), 'a b c d')
+})
+
+test("rules that use the program's connection are refused, unless open returns it", async (t) => {
+  silence(t)
+  for (const sql of ["SELECT 1 FROM lines WHERE text = 'none'", "INSERT INTO lines VALUES ('outer')"]) {
+    using db = new DatabaseSync(aFile(t))
+    db.exec('CREATE TABLE lines (text TEXT)')
+    const statement = db.prepare(sql)
+    const rule = () => void statement.all()
+    const run = (options: object) =>
+      replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: rule, ...options })
+    const refusal = { code: 'bad-database', message: /use their argument db/ }
+    assert.throws(() => run({ init: rule }), refusal)
+    await assert.rejects(run({}).caughtUp(), refusal)
+    await using replica = run({ open: () => db })
+    assert.equal(replica.status.number, 0)
+    await replica.caughtUp()
+  }
+})
+
+test('a connection with its own functions or integer type needs the option open', async (t) => {
+  const withFunction = (file: string) => {
+    const db = new DatabaseSync(file)
+    db.function('answer', () => 42)
+    return db
+  }
+  const withBigInts = (file: string) => new DatabaseSync(file, { readBigInts: true })
+  for (const [connect, sql, message, expected] of [
+    [withFunction, 'SELECT answer() AS value', /the function answer, .* option open/, 'number'],
+    [withBigInts, 'SELECT 1 AS value', /as bigint, .* option open/, 'bigint'],
+  ] as const) {
+    const file = aFile(t)
+    using db = connect(file)
+    const apply = (db: DatabaseSync) => typeof db.prepare(sql).get()?.value
+    const run = (open?: () => DatabaseSync) =>
+      replicate(logOf().connect(), db, { namespaces: ['app'], apply, owner: () => 'acme', open })
+    assert.throws(() => run(), { code: 'bad-database', message })
+    assert.throws(() => run(() => connect(aFile(t))), /^TypeError: open: expected a connection to the file/)
+    await using replica = run(() => connect(file))
+    assert.equal(await replica.submit({ namespace: 'app', data: '' }, { key: 'k' }), expected)
+  }
+})
+
+test('a replica leaves an empty WAL after each page, and none once every connection is closed', async (t) => {
+  const file = aFile(t)
+  const db = new DatabaseSync(file)
+  const replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => 1 })
+  await replica.caughtUp()
+  assert.equal(statSync(`${file}-wal`).size, 0)
+  await replica.close()
+  assert.equal(replica.status.number, 1)
+  db.close()
+  assert.ok(!existsSync(`${file}-wal`))
+})
+
+test('a replica recovers from a failure at any of its statements, and applies a request once', async (t) => {
+  silence(t)
+  let failedCount = 0
+  // The countdown stays positive once a run has fewer statements than that.
+  for (let countdown = 0; countdown <= 0; failedCount++) {
+    const log = logOf('a b', 'c')
+    using db = new DatabaseSync(':memory:')
+    countdown = failedCount + 1
+    const step = <T>(run: () => T) => (--countdown === 0 ? assert.fail('disk full') : run())
+    const failing = {
+      exec: (sql: string) => (sql.startsWith('ROLLBACK') ? db.exec(sql) : step(() => db.exec(sql))),
+      prepare: (sql: string) => {
+        const statement = db.prepare(sql)
+        const run = statement.run.bind(statement)
+        return Object.assign(statement, { run: (...values: never[]) => step(() => run(...values)) })
+      },
+      function: () => undefined,
+      get inTransaction() {
+        return db.isTransaction
+      },
+    }
+    const run = async () => {
+      const init = () => failing.exec('CREATE TABLE lines (text TEXT)')
+      const apply = (_: unknown, entry: Entry) => step(() => append(db, entry))
+      await using replica = replicate(log.connect(), failing, {
+        namespaces: ['app'],
+        init,
+        apply,
+        owner: () => 'a',
+      })
+      return await replica.submit({ namespace: 'app', data: 'd' }, { key: 'k' })
+    }
+    assert.deepEqual(await run().catch(run), { text: 'd', count: 4 }, `statement ${failedCount}`)
+    assert.equal(db.prepare('SELECT * FROM lines').all().length, 4)
+  }
+  assert.ok(failedCount > 20)
+})
+
+test('a lag that has waited behind apply is not reported', async (t) => {
+  const log = logOf('slow')
+  const clock = t.mock.method(performance, 'now', () => 0).mock
+  const apply = (_: unknown, { text }: Entry) => {
+    if (text !== 'slow') return
+    clock.mockImplementation(() => 1_001)
+    for (const later of 'abc') log.add(later)
+  }
+  log.pageBlocks = 1
+  // The consumer has its report before the page is applied.
+  const { replica } = start(t, log, ':memory:', { apply })
+  await replica.caughtUp()
+  assert.deepEqual([replica.status.height, replica.status.lag], [4, 0])
+})
+
+test('timers run between the pages of a backlog', async (t) => {
+  const log = Object.assign(logOf(...'abcdefgh'), { pageBlocks: 1 })
+  const { replica } = start(t, log)
+  await new Promise((resolve) => setTimeout(resolve))
+  assert.ok(Number(replica.status.lag) > 0)
+})
+
+test('an unknown option, and strict: false, are refused', async (t) => {
+  assert.throws(
+    () => start(t, logOf(), ':memory:', { sendersFile: 'a' } as object),
+    /no option "sendersFile"/,
+  )
+  assert.throws(() => start(t, logOf(), ':memory:', { strict: false }), /restart all with strict: true/)
+  const { replica } = start(t, logOf())
+  await assert.rejects(replica.caughtUp({ timeout: 1 } as object), /no option "timeout"/)
 })

@@ -1,12 +1,10 @@
-// The means for replicas to agree: the JSON reader, the strict setting and the digest of tables.
+// The means for replicas to agree: the JSON reader, the connection's settings and functions, and the digest of tables.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import { type Entry, readJson } from '../../../../src/client/connect/index.ts'
-import { consumedOf } from '../../../../src/client/connect/messages.ts'
 import { digestTables, type ReplicateOptions, replicate } from '../../../../src/client/sqlite/index.ts'
-import { withoutNul } from '../../../../src/client/sqlite/strict.ts'
 import { ModelLog } from '../../../support/model-log.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
 import json from '../../../vectors/message-json.json' with { type: 'json' }
@@ -26,7 +24,6 @@ async function run(db: DatabaseSync, options: Partial<ReplicateOptions<DatabaseS
   await using replica = replicate(log.connect(), db, {
     namespaces: ['app*'],
     apply: () => null,
-    strict: true,
     ...options,
   })
   await replica.caughtUp()
@@ -58,49 +55,13 @@ test('digestTables gives the digests of the vectors', (t) => {
     }
 })
 
-test('a strict replica refuses the schemas of the vectors, and by default they get a warning', async (t) => {
-  const warnings = t.mock.method(console, 'warn', () => undefined).mock
-  for (const { script, problem } of tables.schemas) {
-    const [db, init] = [open(t), (db: DatabaseSync) => db.exec(script)]
-    if (problem === null) {
-      await run(db, { init })
-      continue
-    }
-    const refusal = { code: 'bad-database', message: `strict: ${problem}` }
-    await assert.rejects(run(db, { init }), refusal)
-    warnings.resetCalls()
-    await run(db, { init, strict: false })
-    await run(db, { strict: undefined })
-    assert.deepEqual(
-      warnings.calls.map(({ arguments: [text] }) => text.includes(problem)),
-      [true],
-    )
-    await assert.rejects(run(db), refusal)
-  }
-  await assert.rejects(run(open(t, "PRAGMA encoding = 'UTF-16'")), /not in UTF-8/)
-})
-
-test('a strict replica turns on foreign keys and WAL mode, and no other does', async (t) => {
-  const db = open(t, 'PRAGMA foreign_keys = OFF', join(tempDir(t), 'app.sqlite'))
-  for (const [strict, expected] of [
-    [undefined, '0,delete'],
-    [true, '1,wal'],
-  ] as const) {
-    await run(db, { strict })
-    assert.equal(
-      Object.values(db.prepare('SELECT * FROM pragma_foreign_keys, pragma_journal_mode').get()).join(),
-      expected,
-    )
-  }
-})
-
-test("a strict replica resets each of SQLite's flags, unless it is known to change no result", async (t) => {
+test("a replica resets each of SQLite's flags, unless it is known to change no result", async (t) => {
   const harmless =
     `analysis_limit application_id auto_vacuum automatic_index cell_size_check checkpoint_fullfsync
-    empty_result_callbacks fullfsync read_uncommitted secure_delete temp_store threads trusted_schema user_version
+    empty_result_callbacks fullfsync read_uncommitted secure_delete temp_store threads user_version
     writable_schema`.split(/\s+/)
   // These are not flags, or they make a replica fail.
-  const skipped = /_(version|count|limit|check|timeout)$|^(query_only|defer_foreign_keys)$/
+  const skipped = /_(version|count|limit|check|timeout)$|^query_only$/
   const flagOf = (db: DatabaseSync, name: string) =>
     Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0]
   const reference = open(t)
@@ -119,7 +80,7 @@ test("a strict replica resets each of SQLite's flags, unless it is known to chan
   }
 })
 
-test('a strict replica takes LIKE in an index, and resets its case sensitivity', async (t) => {
+test('a replica takes LIKE in an index, and resets its case sensitivity', async (t) => {
   const apply = (db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike
   const init = (db) => db.exec("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")
   assert.equal(await run(open(t), { init, apply }), 1)
@@ -132,23 +93,7 @@ test('a strict replica takes LIKE in an index, and resets its case sensitivity',
   assert.equal(await run(sensitive, { apply }), 1)
 })
 
-test('a message with NUL in its namespace is parsed at each access, as any other is', () => {
-  const entry = { content: new Uint8Array(), namespace: 'a\0', text: '' }
-  const copy = withoutNul(Object.defineProperty(entry, 'json', { get: () => [1, 2] }))
-  assert.deepEqual([copy.json.pop(), copy.json.length], [2, 2])
-})
-
-test('a strict replica warns of named parameters that it does not convert', async (t) => {
-  const warn = t.mock.method(console, 'warn', () => undefined)
-  class Payment {
-    amount = 50
-  }
-  const apply = (db) => db.prepare('SELECT typeof(:amount) AS type').get(new Payment()).type
-  assert.equal(await run(open(t), { apply }), 'real')
-  assert.match(warn.mock.calls.at(-1).arguments[0], /only in a plain object/)
-})
-
-test('a strict replica binds values as Python does, and replaces NUL in text', async (t) => {
+test('a replica binds values as Python does, and replaces NUL in text', async (t) => {
   const apply = (db: DatabaseSync, { text, namespace }: Entry) =>
     [15, 1.5, true, undefined, new Uint8Array(), text, namespace].map(
       (value) => db.prepare("SELECT quote(:value) || ' ' || typeof(?) AS found").get({ value }, value)?.found,
@@ -163,30 +108,6 @@ test('a strict replica binds values as Python does, and replaces NUL in text', a
     "'app\ufffd' text",
   ]
   assert.deepEqual(await run(open(t), { apply }), expected)
-  const plain = (db: DatabaseSync, { text }: Entry) => [
-    db.prepare('SELECT typeof(?) AS type').get(15)?.type,
-    text,
-  ]
-  assert.deepEqual(await run(open(t), { apply: plain, strict: undefined }), ['real', 'a\0'])
-})
-
-test('a strict replica stops at a message that defers keys or creates a loose table, and can resume', async (t) => {
-  t.mock.method(console, 'error', () => undefined)
-  for (const sql of ['PRAGMA defer_foreign_keys = ON', 'CREATE TABLE loose (a)']) {
-    const db = open(t)
-    await assert.rejects(run(db, { apply: atSecond(sql) }), {
-      code: 'apply-failed',
-      message: /message 2 .* strict: /,
-    })
-    await run(db, { apply: atSecond('CREATE TABLE loose (a INT) STRICT') })
-  }
-})
-
-test('a strict replica stops at a loose table that a later message of the page drops', async (t) => {
-  t.mock.method(console, 'error', () => undefined)
-  const apply = (db: DatabaseSync, { number }: Entry) =>
-    db.exec(number === 2 ? 'CREATE TABLE loose (a)' : 'DROP TABLE IF EXISTS loose')
-  await assert.rejects(run(open(t), { apply }), { code: 'apply-failed', message: /message 2 .* strict: / })
 })
 
 test('a transaction that apply replaces with another stops the replica', async (t) => {
@@ -196,7 +117,7 @@ test('a transaction that apply replaces with another stops the replica', async (
   for (const options of [
     { apply: atSecond('ROLLBACK; BEGIN') },
     { apply: atSecond('COMMIT; BEGIN') },
-    { apply: commitThenRollBack, strict: undefined },
+    { apply: commitThenRollBack },
   ]) {
     const db = open(t)
     await assert.rejects(run(db, options), /must not commit or roll back/)
@@ -204,31 +125,95 @@ test('a transaction that apply replaces with another stops the replica', async (
   }
 })
 
-test('a build of SQLite that changes the case of non-ASCII letters gets a warning', async (t) => {
-  const warnings = t.mock.method(console, 'warn', () => undefined).mock
-  for (const strict of [true, undefined, false]) {
+test('a replica stops at the statements of the vectors, wherever its page ends, and can resume', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  for (const { script, problem } of tables.statements) {
     const db = open(t)
-    db.function('lower', (text) => String(text).toLowerCase())
-    warnings.resetCalls()
-    await run(db, { strict })
-    assert.deepEqual(
-      warnings.calls.map(({ arguments: [text] }) => text.includes('ICU')),
-      strict === false ? [] : [true],
-    )
+    const apply = atSecond(script)
+    if (problem === null) await run(db, { apply })
+    else {
+      await assert.rejects(
+        run(db, { apply }),
+        { code: 'apply-failed', message: RegExp(`message 2 .*${problem}`) },
+        script,
+      )
+      await assert.rejects(run(open(t), { init: (db) => db.exec(script) }), RegExp(problem), script)
+      assert.equal(db.prepare('SELECT count(*) AS n FROM diseq_outcomes').get()?.n, 1, script)
+    }
+  }
+  await assert.rejects(run(open(t, "PRAGMA encoding = 'UTF-16'")), /not in UTF-8/)
+})
+
+test("a replica's own connection refuses the same statements, even if the next message undoes them", async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  for (const { script, undo } of tables.statements.filter((each) => 'undo' in each)) {
+    const db = open(t, '', join(tempDir(t), 'app.sqlite'))
+    const apply = (db: DatabaseSync, { number }: Entry) =>
+      number > 1 && db.prepare(number === 2 ? script : undo).run().changes
+    await assert.rejects(run(db, { apply }), { code: 'apply-failed', message: /message 2 / }, script)
+    await run(db)
   }
 })
 
-test('a changed first block is refused by a strict replica, and otherwise gets a warning', async (t) => {
-  const [db, warnings] = [open(t), t.mock.method(console, 'warn', () => undefined).mock]
-  await run(db)
-  await assert.rejects(run(db, { from: 2 }), { code: 'bad-database', message: /^from is 2, .* from block 1/ })
-  await run(db, { from: 2, strict: undefined })
-  assert.equal(warnings.callCount(), 1)
+test('time functions give the values and types of the built-in ones', async (t) => {
+  const query = `SELECT ${tables.times.map((call) => `quote(${call})`).join(" || ' ' || ")} AS found`
+  const apply = (db: DatabaseSync) => db.prepare(query).get()?.found
+  assert.equal(await run(open(t), { apply }), apply(open(t)))
 })
 
-test("a NUL does not keep a strict replica's rules from reading or assigning json", () => {
-  const item = { kind: 'message', namespace: 'app\0', data: new TextEncoder().encode('[1]') }
-  const entry = withoutNul(consumedOf(item as Entry) as Entry)
-  assert.deepEqual(entry.json, [1])
-  assert.equal(Object.assign(entry, { json: 'own' }).json, 'own')
+test('the last rowid, the count of changes and a full-text table do not depend on where pages end', async (t) => {
+  const digests = new Set<string>()
+  for (const isRestarted of [false, true]) {
+    const [log, file] = [new ModelLog(), join(tempDir(t), 'app.sqlite')]
+    const init = (db: DatabaseSync) => db.exec('CREATE VIRTUAL TABLE goods USING fts5(name)')
+    const apply = (db: DatabaseSync, { text }: Entry) => {
+      const found = db.prepare('SELECT last_insert_rowid() AS id, changes() AS count').get()
+      db.prepare('INSERT INTO goods VALUES (?)').run(text)
+      return [found, digestTables(db)]
+    }
+    for (const text of ['red kettle', 'blue cup', 'green jug']) {
+      log.add(text)
+      if (!isRestarted && log.blocks.length < 3) continue
+      await using replica = replicate(log.connect(), open(t, '', file), { namespaces: ['app'], init, apply })
+      await replica.caughtUp()
+      if (log.blocks.length === 3) digests.add(JSON.stringify(replica.digest()))
+    }
+    assert.notEqual(digestTables(open(t, '', file)), '0'.repeat(64))
+  }
+  assert.equal(digests.size, 1)
+})
+
+test('a replica turns on foreign keys', async (t) => {
+  const apply = (db: DatabaseSync) => db.prepare('PRAGMA foreign_keys').get()?.foreign_keys
+  assert.equal(await run(open(t, 'PRAGMA foreign_keys = OFF'), { apply }), 1)
+})
+
+test('a replica refuses named parameters that it does not convert', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  class Payment {
+    amount = 50
+  }
+  const apply = (db) => db.prepare('SELECT typeof(:amount) AS type').get(new Payment()).type
+  await assert.rejects(run(open(t), { apply }), /in a plain object/)
+})
+
+test('lower and upper fail in a build of SQLite that changes the case of non-ASCII letters', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  const db = open(t)
+  db.function('lower', { varargs: true }, (text) => String(text).toLowerCase())
+  for (const name of ['lower', 'upper'])
+    await assert.rejects(run(db, { apply: atSecond(`SELECT ${name}('a')`) }), /without ICU/)
+})
+
+test('a changed first block is refused, even before any block is applied', async (t) => {
+  const [db, refusal] = [open(t), { code: 'bad-database', message: /^from is 2, .* from block 1/ }]
+  await replicate(new ModelLog().connect(), db, { namespaces: ['app*'], apply: () => null }).close()
+  await assert.rejects(run(db, { from: 2, namespaces: ['*'] }), refusal)
+  await run(db)
+  await assert.rejects(run(db, { from: 2 }), refusal)
+})
+
+test("a NUL does not keep a replica's rules from reading or assigning json", async (t) => {
+  const apply = (_: unknown, entry: Entry) => [entry.json ?? null, Object.assign(entry, { json: 'own' }).json]
+  assert.deepEqual(await run(open(t), { apply }), [null, 'own'])
 })

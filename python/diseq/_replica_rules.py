@@ -1,0 +1,131 @@
+"""Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
+
+src/client/sqlite/rules.ts is its counterpart.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from ._items import Entry
+from ._outcomes import Outcome, canonical_json
+from ._replica_functions import Functions
+from ._replica_keys import (
+    HEADER_BYTES,
+    REPEAT_OUTCOME,
+    FirstUse,
+    KeyedRequest,
+    first_use_of,
+    hash_of_request,
+    key_hash_in,
+    record_use,
+)
+from ._replica_sql import ReplicaError, bad_database, plain_cursor
+from ._replica_strict import Strictness
+
+if TYPE_CHECKING:
+    import sqlite3
+
+T = TypeVar('T')
+
+Apply = Callable[['sqlite3.Connection', Entry], Outcome]
+Init = Callable[['sqlite3.Connection'], object]
+Owner = Callable[['sqlite3.Connection', str], str | None]
+
+
+class Program(NamedTuple):
+    """The arguments of `replicate` that decide what the tables hold."""
+
+    apply: Apply
+    init: Init | None
+    owner: Owner | None
+    version: int
+    """The highest version that it knows."""
+
+
+class Rules:
+    def __init__(self, db: sqlite3.Connection, program: Program) -> None:
+        self._db, self._program, self._sql = db, program, plain_cursor(db)
+        self._strictness, self._functions = Strictness(db), Functions(db)
+        # The database's version, during `running`.
+        self._version = 0
+
+    def close(self) -> None:
+        self._functions.close()
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """For a block that calls `init` or `outcome_of` in an open transaction. It first checks the database, as
+        another process or a rollback has left it."""
+        with self._strictness.guard():
+            self._version = 0
+            self.check()
+            yield
+
+    def check(self) -> None:
+        """Checks what the rules have done. Raises ReplicaError `outdated` or `bad-database`."""
+        self._strictness.check()
+        rows = self._sql.execute('SELECT version FROM diseq_rules').fetchall()
+        if not rows or (version := rows[0][0]) < self._version:
+            raise bad_database(f'diseq_rules must keep its row, and its version must not fall below {self._version}')
+        if version > self._program.version:
+            raise ReplicaError(
+                f'the application needs version {version} of the rules, but this program knows only version '
+                f'{self._program.version}; upgrade its rules and its argument version',
+                code='outdated',
+            )
+        self._version = version
+
+    def reset(self) -> None:
+        """Call it after a rollback."""
+        self._strictness.reset()
+
+    def init(self) -> None:
+        if self._program.init and inspect.isawaitable(self._call(self._program.init)):
+            raise TypeError('init: expected a synchronous function')
+
+    def outcome_of(self, entry: Entry) -> str:
+        """Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next."""
+        content = entry.content
+        if self._version and entry.sender and (key_hash := key_hash_in(entry)):
+            content, request = content[HEADER_BYTES:], KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash)
+            first = first_use_of(self._db, request)
+            record_use(self._db, request, first or FirstUse(hash_of_request(entry.namespace, content), entry.number))
+            if first:
+                return REPEAT_OUTCOME
+        return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))
+
+    def owner_of(self, sender: str) -> str | None:
+        owner = self._call(self._program.owner, sender) if self._program.owner else None
+        if owner is None or (isinstance(owner, str) and '\0' not in owner):
+            return owner
+        raise TypeError('owner must return a string without NUL, or None for an unknown sender')
+
+    def _call(self, rule: Callable[..., T], *arguments: object) -> T:
+        self._functions.refusal = ''
+        try:
+            return rule(self._db, *arguments)
+        except Exception as error:
+            if self._functions.refusal and 'user-defined function raised exception' in str(error):
+                raise bad_database(self._functions.refusal) from error
+            raise
+        finally:
+            self._strictness.require_no_denial()
+
+
+class _EntryWithoutNul(Entry):
+    @property
+    def text(self) -> str:
+        return super().text.replace('\0', '\ufffd')
+
+
+def _entry_with(entry: Entry, content: bytes) -> Entry:
+    """The message as `apply` sees it. Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid
+    byte is."""
+    if 0 in content or '\0' in entry.namespace:
+        namespace = entry.namespace.replace('\0', '\ufffd')
+        return _EntryWithoutNul(**{**vars(entry), 'content': content, 'namespace': namespace})
+    return entry if content is entry.content else Entry(**{**vars(entry), 'content': content})
