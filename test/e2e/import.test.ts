@@ -5,10 +5,12 @@ import { appendFileSync, copyFileSync, existsSync, readFileSync, rmSync, writeFi
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
+import { json } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { type State, StateFile } from '../../src/cli/commands/import/state.ts'
 import { timestampOf } from '../../src/cli/commands/import/transfer.ts'
 import { signMessage } from '../../src/client/index.ts'
+import { idOf } from '../../src/client/json/outgoing.ts'
 import { decodeEnvelope } from '../../src/codec/index.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { readSenderKey, senderTrustOf } from '../../src/home/senders.ts'
@@ -212,6 +214,28 @@ test('diseq import', async (t) => {
       await finalize(text)
     }
     assert.deepEqual(sinces, [`${finalHeight + 1}`, `${finalHeight + 1}`])
+  })
+
+  await t.test('neither it nor send --wait believes a node that has stored nothing', async (t) => {
+    let hasLied = false
+    const url = await aProxy(t, node, (incoming, response) => {
+      if (incoming.method !== 'POST' || (!isWrite(incoming) && !hasLied)) return false
+      void json(incoming).then((body) => {
+        const ids = isWrite(incoming) ? idsOf(body as never) : (body as { ids: string[] }).ids
+        const messages = ids.map((id) => ({ id, state: 'final', height: 1, index: 0 }))
+        hasLied = true
+        response.writeHead(isWrite(incoming) ? 202 : 200, { 'content-type': 'application/json' })
+        response.end(JSON.stringify(isWrite(incoming) ? { ids } : { messages, blocks: [] }))
+      })
+      return true
+    })
+    const idsOf = (messages: { data: string }[]) =>
+      messages.map((message) => idOf({ ...message, data: Buffer.from(message.data, 'base64') }))
+    const flags = ['--namespace', 'faked', '--node', url, '--node', node, '--home', home]
+    const imported = await diseq(['import', files.file('faked.txt', 'a\n'), ...flags])
+    const sent = await diseq(['send', '--wait', 'b', ...flags])
+    assert.deepEqual([imported.code, sent.code, hasLied], [0, 0, true], imported.err + sent.err)
+    assert.deepEqual(await textsIn('faked'), ['a', 'b'])
   })
 
   await t.test('stops if the block of its last row has changed', async () => {
