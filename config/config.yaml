@@ -41,8 +41,9 @@
 # the set. A running node reloads it from config.yaml. (DISEQ_ALLOWLIST)
 #allowlist: []
 
-# Peers that are always refused, even if they are validators, are listed or have an account. A running node
-# reloads it from config.yaml, to which a variable or flag only adds. (DISEQ_DENYLIST)
+# Peers that are always refused, even if they are validators, are listed or have an account. ID@company also
+# refuses the keys that rotations give to that validator. A running node reloads it from config.yaml, to which
+# a variable or flag only adds. (DISEQ_DENYLIST)
 #denylist: []
 
 # Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are

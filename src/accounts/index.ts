@@ -3,7 +3,7 @@
 export type { Account, Admission, Denial, QuotaRefusal, Write } from './account.ts'
 export { Accounts, homeAccount } from './accounts.ts'
 export type { Caller, TokenUse } from './caller.ts'
-export { admitsEntry, type Owner, type OwnerState, ownerStates, splitEntry } from './owners.ts'
+export { admitsEntry, companySuffix, type Owner, type OwnerState, ownerStates, splitEntry } from './owners.ts'
 export type { QuotaState } from './quota.ts'
 export {
   type AccountEntry,

@@ -28,3 +28,6 @@ export function splitEntry(entry: string): { readonly peer: PeerId; readonly own
   const [peer, owner] = entry.split('@')
   return { peer: peer as PeerId, owner: owner as Owner | undefined }
 }
+
+/** An entry `PEER-ID` of the denylist denies that key, and `PEER-ID@company` also the keys that rotations link to it. */
+export const companySuffix = '@company'

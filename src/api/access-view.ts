@@ -65,6 +65,8 @@ export interface AccessView {
   readonly successors: readonly (AccessView['validators'][number] & {
     readonly predecessor: AccessView['validators'][number]
   })[]
+  /** The validators that are denied by name, each with all the keys that it has had. */
+  readonly deniedCompanies: readonly { readonly name: string; readonly keys: readonly PeerId[] }[]
   readonly unowned: readonly UnownedView[]
   readonly requests: readonly OpenRequestView[]
   /** False while the node has blocks that it has not searched for requests yet. */

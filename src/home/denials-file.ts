@@ -1,10 +1,10 @@
-// Reads denials.json, which `diseq access` writes beside the denylist.
+// Reads denials.json, which release 0.9.0 wrote beside the denylist, and announced-denials.json, which has the same form.
 import { readFileSync } from 'node:fs'
 
 /** A lost or damaged file counts as empty, because it must not keep the denylist from being applied or edited. */
-export function readDenials(path: string): Record<string, readonly string[]> {
+export function readDenials<Key = string>(path: string): Record<string, readonly Key[]> {
   try {
-    const entries = Object.entries<string[]>(JSON.parse(readFileSync(path, 'utf8')))
+    const entries = Object.entries<Key[]>(JSON.parse(readFileSync(path, 'utf8')))
     return Object.fromEntries(entries.filter(([, keys]) => Array.isArray(keys)))
   } catch {
     return {}

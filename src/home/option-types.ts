@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import { resolve } from 'node:path'
 import { isListenable, parseAddress, parseDnsaddr } from '../network/peers/address.ts'
 import { plainValue, withHomeFolder } from './text.ts'
+import { companySuffix } from '../accounts/index.ts'
 
 /** An HTTP listen address. */
 export interface HostPort {
@@ -138,6 +139,16 @@ export const ownedPeerIds = textList({
       .split('@')
       .map((part, at) => (at === 1 && part === 'self' ? part : peerIdRule.read(part)))
     return parts.length > 2 || parts.includes(undefined) ? undefined : parts.join('@')
+  },
+})
+
+/** Like `peerIds`, but an id may be followed by `@company`. */
+export const deniedPeerIds = textList({
+  ...peerIdRule,
+  read: (text) => {
+    const suffix = text.endsWith(companySuffix) ? companySuffix : ''
+    const id = peerIdRule.read(text.slice(0, text.length - suffix.length))
+    return id && id + suffix
   },
 })
 

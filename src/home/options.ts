@@ -3,6 +3,7 @@
 import { history } from './history-option.ts'
 import {
   bootstrapAddresses,
+  deniedPeerIds,
   filePath,
   hostPort,
   hostPortOrOff,
@@ -81,9 +82,9 @@ const options = {
     description:
       'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers. ID@OWNER admits a peer only while OWNER, the peer id of a validator, or its successor is in the set. A running node reloads it from config.yaml.',
   }),
-  denylist: option(peerIds, [], peers, {
+  denylist: option(deniedPeerIds, [], peers, {
     description:
-      'Peers that are always refused, even if they are validators, are listed or have an account. A running node reloads it from config.yaml, to which a variable or flag only adds.',
+      'Peers that are always refused, even if they are validators, are listed or have an account. ID@company also refuses the keys that rotations give to that validator. A running node reloads it from config.yaml, to which a variable or flag only adds.',
   }),
   privatePeerIds: option(peerIds, [], peers, {
     description:

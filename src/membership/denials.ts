@@ -1,5 +1,6 @@
-// Which keys a company's denial covers (protocol C12). The command that records a denial and the node that enforces it judge
-// by this one rule.
+// Which keys a denylist denies (protocol C11 and C12). The commands and the node judge by these rules, which depend only on the
+// list, on the validator sets and on what validators announce.
+import { companySuffix } from '../accounts/index.ts'
 import type { PeerId, Validator } from '../types/index.ts'
 
 type NamedKey = Pick<Validator, 'name' | 'peerId'>
@@ -10,9 +11,57 @@ export interface PowerChange {
   readonly outgoing: readonly PeerId[]
 }
 
-/** By the peer id of a denied company, its incoming keys in the requests that were open at its denial. Anyone's key can be
- *  among them, because a proposer need not hold the keys that it lists. So an entry alone denies nobody. The key
- *  of one of the company's nodes is written as `KEY@COMPANY`, so that it stays covered if the node's entry or account is removed. */
+/** A validator that is denied by name, with every key that it has had. */
+export interface DeniedCompany {
+  readonly name: string
+  readonly keys: readonly PeerId[]
+}
+
+/** @param operators `Succession.operators`, which links no keys across sets that the node lacks. */
+export function deniedCompaniesOf(
+  denylist: readonly string[],
+  operators: ReadonlyMap<PeerId, { readonly validator: NamedKey }>,
+): DeniedCompany[] {
+  const named = denylist.flatMap((entry) =>
+    entry.endsWith(companySuffix) ? (entry.slice(0, -companySuffix.length) as PeerId) : [],
+  )
+  const latestOf = (key: PeerId) => operators.get(key)?.validator.peerId ?? key
+  const keysByLatest = Map.groupBy(
+    new Set([...(named.length > 0 ? operators.keys() : []), ...named]),
+    latestOf,
+  )
+  return [...new Set(named.map(latestOf))].map((latest) => ({
+    name: operators.get(latest)?.validator.name ?? '',
+    keys: keysByLatest.get(latest) ?? [],
+  }))
+}
+
+/** The denylist without the denial of these companies. Keys that are denied by id stay.
+ *  @param kept those of their keys that stay denied, by id. */
+export function withoutCompanies(
+  denylist: readonly string[],
+  companies: readonly DeniedCompany[],
+  kept: readonly PeerId[] = [],
+): string[] {
+  const entries = new Set(companies.flatMap(({ keys }) => keys.map((key) => key + companySuffix)))
+  return [...new Set([...denylist.filter((entry) => !entries.has(entry)), ...kept])]
+}
+
+/** Those of the validators that others deny which this node denies too. It stops before the rest would lack a quorum, so no
+ *  operator's mistake halts the chain at other nodes. Every node takes them in the registry's order.
+ *  @param sparePower what the validators that this node does not deny have beyond a quorum. */
+export function adoptedAmong(announced: readonly Validator[], sparePower: number): PeerId[] {
+  let leftPower = sparePower
+  return announced.flatMap(({ peerId, power }) => {
+    if (power > leftPower) return []
+    leftPower -= power
+    return peerId
+  })
+}
+
+/** What release 0.9.0 recorded: by the peer id of a denied validator, its incoming keys in the requests that were open at its
+ *  denial. Anyone's key can be among them, so an entry denies a key only once a change gives it to that validator's company. The
+ *  key of one of the company's nodes is written as `KEY@COMPANY`. */
 export type Denials = Readonly<Record<string, readonly string[]>>
 
 /** A key is the company's if the change gives it power under the company's name or in its place, or if it belongs to one of the

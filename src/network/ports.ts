@@ -138,6 +138,9 @@ interface ValidatorPeers {
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
 }
 
+/** By the peer id of a validator's node, the validators that it denies. */
+type Announcements = Readonly<Record<string, readonly ValidatorIndex[]>>
+
 /** The operator's peering policy. A peer in any list but the denylist is a listed peer (peers/access.ts). */
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
@@ -155,6 +158,8 @@ export interface PeerPolicy {
   /** The keys that denials cover, and the open requests that this node's validator has signed (protocol C12). */
   readonly denials?: Denials
   readonly signed?: () => readonly PowerChange[]
+  /** Keeps the denials that validators have announced across a restart (protocol C11). */
+  readonly announcements?: { readonly saved: Announcements; save(announcements: Announcements): void }
   /** Multiaddrs with `/p2p/<id>`. */
   readonly persistentPeers?: readonly string[]
   /** Ids of peers whose addresses are never shared. */

@@ -360,6 +360,7 @@ export class FakeNode implements ApiPorts {
       requests: [],
       hasAllRequests: true,
       successors: [],
+      deniedCompanies: [],
       peers: [],
       accounts: [],
       refusedPeers: [],

@@ -19,6 +19,9 @@ export const accessSchema = objectOf<AccessView>({
   successors: listOf(objectOf({ name: text, peerId: text, predecessor: validator }), {
     description: 'Validators that are not denied, and succeed a denied one.',
   }),
+  deniedCompanies: listOf(objectOf({ name: text, keys: listOf(text) }), {
+    description: 'Validators that are denied by name, each with all the keys that it has had.',
+  }),
   unowned: listOf(
     objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text, isConfirmed: flag }),
     {

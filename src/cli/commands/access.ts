@@ -10,7 +10,7 @@ import { askNodeOfHome } from '../home-node.ts'
 import { ownerOption, recordConfirmed } from '../owners.ts'
 import { change, type EditOptions, edits } from './access/edits.ts'
 import { accessReport } from './access/report.ts'
-import { currentView, type Place, requireOwners, runningView, storedNote } from './access/view.ts'
+import { currentView, type Place, runningView, storedNote } from './access/view.ts'
 
 type Options = CommonOptions & Place
 
@@ -45,7 +45,6 @@ export function addAccessCommand(program: Command, context: Context): void {
 async function confirm(words: readonly string[], options: Options, { terminal }: Context): Promise<void> {
   requireHome(options.home)
   const { view, isRunning } = await currentView(options)
-  requireOwners(view, options)
   const entries =
     words.length === 0
       ? view.unowned.filter(({ isConfirmed }) => !isConfirmed)

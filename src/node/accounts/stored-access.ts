@@ -18,6 +18,7 @@ import { ValidatorSets } from '../../replica/validator-sets.ts'
 import { readStoredSets } from '../../storage/index.ts'
 import type { Genesis } from '../../types/index.ts'
 import { type AccessView, accessView } from '../api/access-view.ts'
+import { announcedDenials } from './announced-denials.ts'
 import { ConfirmedEntries } from './confirmed-entries.ts'
 import { IncomingValidators } from './incoming-validators.ts'
 import { LastSeen } from './last-seen.ts'
@@ -65,6 +66,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
     incoming: () => [...incoming.open.keys()],
     signed: () => incoming.requests,
     denials: readDenials(paths.denials),
+    announcements: announcedDenials(paths.announcedDenials, { warn: () => undefined }),
   }
   const access = new PeerAccess(policy, sets, Date.now)
   accounts.stateOfOwner = (owner) => access.stateOfOwner(owner)

@@ -61,6 +61,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     setNumber: number,
     validators: validators.flatMap(({ name, peerId, power }) => (power > 0 ? { name, peerId } : [])),
     successors: successorsOf(sources),
+    deniedCompanies: network.access.deniedCompanies,
     unowned: unownedEntries(sources),
     requests,
     hasAllRequests,

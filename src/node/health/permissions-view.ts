@@ -82,7 +82,7 @@ export function closedWarnings({
 
 /** Warns of denied validators that still have voting power, or may get it by a request. A denial stops a validator only
  *  at this node, and costs the network its vote, so the validator must still be removed or given new keys. It also
- *  names the keys that the denial has missed. The operator denies those, because only the denylist survives a restart. */
+ *  names the denials of other validators that this node does not follow. */
 export function denialWarnings(
   {
     network,
@@ -99,7 +99,7 @@ export function denialWarnings(
   const reasons = [
     missed.length === 0
       ? undefined
-      : `this node admits ${namesOf(missed, sets)}, which validators with f + 1 voting power deny; unless they are undoing that, run "diseq access deny ${missed.join(' ')}"`,
+      : `this node admits ${namesOf(missed, sets)}, which validators with f + 1 voting power deny, because the rest would be no quorum; if they are right, run "diseq access deny ${missed.join(' ')}"`,
     denied.length === 0
       ? undefined
       : `this node denies validators that still have voting power; they can read and write through any node that has not denied them: ${namesOf(denied, sets)}`,
@@ -109,13 +109,10 @@ export function denialWarnings(
 }
 
 /** Names the requests that would give denied keys voting power, and may need no further signature from anyone else. */
-export function irrevocableRequestsText(
-  requests: readonly OpenRequestView[],
-  keysIn = (request: OpenRequestView): readonly string[] => request.deniedKeys,
-): string | undefined {
+export function irrevocableRequestsText(requests: readonly OpenRequestView[]): string | undefined {
   const texts = requests.flatMap((request) => {
     const { id, mayHaveQuorum, beneficiaries } = request
-    const keys = mayHaveQuorum ? keysIn(request) : []
+    const keys = mayHaveQuorum ? request.deniedKeys : []
     const names = beneficiaries
       .filter(({ peerId }) => keys.includes(peerId))
       .map(({ name, peerId }) => (name ? nameText(name) : peerId))

@@ -98,22 +98,18 @@ export default [
   },
   {
     name: 'denial-misses-rotation',
-    patch: {
-      file: 'membership/denials.ts',
-      from: 'name === company.name',
-      to: 'false',
-    },
-    killedBy: "a denial covers the company's incoming keys",
+    patch: { file: 'membership/denials.ts', from: 'keysByLatest.get(latest) ?? []', to: 'named' },
+    killedBy: 'a name denies the keys of its rotations',
   },
   {
-    name: 'denial-ignores-applied-change',
+    name: 'announced-denial-costs-quorum',
+    patch: { file: 'membership/denials.ts', from: 'power > leftPower', to: 'false' },
+    killedBy: 'announced denials never cost a node its quorum',
+  },
+  {
+    name: 'recorded-denial-ignores-applied-change',
     patch: { file: 'network/peers/access.ts', from: 'Object.keys(denials).length > 0', to: 'false' },
-    killedBy: 'decoys neither displace a rotation nor deny anybody',
-  },
-  {
-    name: 'denial-covers-later-request',
-    patch: { file: 'network/peers/access.ts', from: 'recorded.has(peer)', to: 'recorded.size > 0' },
-    killedBy: 'a later request replaces a stolen key',
+    killedBy: 'the keys that release 0.9.0 recorded',
   },
   {
     name: 'denial-ignores-unsignable-request',

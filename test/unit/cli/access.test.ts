@@ -52,10 +52,10 @@ function aStoppedHome(t: TestContext) {
   }
 }
 
-test('a denial in a home with a damaged file applies, and asks to be repeated', async (t) => {
+test('a denial in a home with a damaged file applies', async (t) => {
   const { folder, idOf, run, config } = aStoppedHome(t)
   writeFileSync(join(folder, 'node0', 'accounts.yaml'), 'accounts: [')
-  assert.match(await run(`access deny ${idOf('node3')}`), /covers no incoming keys\. Repeat it/)
+  assert.match(await run(`access deny ${idOf('node3')}`), /^Denied/)
   assert.deepEqual(config().denylist, [idOf('node3')])
 })
 
@@ -105,7 +105,7 @@ test('an id that a proposer has chosen to be refused can be denied as the refusa
   const home = join(folder, 'node0')
   appendFileSync(homePaths(home).config, `denylist: [${ids.join(', ')}]\n`)
   await run('access deny node3')
-  assert.deepEqual(loadConfig({ home, env: {} }).denylist, [...ids, idOf('node3')])
+  assert.deepEqual(loadConfig({ home, env: {} }).denylist, [...ids, `${idOf('node3')}@company`])
 })
 
 test('a denial is written, and reported, if the node stalls before or after the change', async (t) => {
@@ -126,7 +126,7 @@ test('a denial is written, and reported, if the node stalls before or after the 
       assert.equal(code, 1)
       assert.match(out + err, /^Denied.*is changed, but the node does not respond/s)
     }
-    assert.deepEqual(config().denylist, [idOf('node1')])
+    assert.deepEqual(config().denylist, [`${idOf('node1')}@company`])
     t.mock.reset()
   }
 })

@@ -1,17 +1,13 @@
-// A denial covers a company's incoming keys, whatever the company has done to the requests, and nobody else's keys.
+// A name denies a company's keys and their rotations, an id denies one key, and neither denies anybody else's.
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Accounts } from '../../../src/accounts/index.ts'
-import {
-  coverIncomingKeys,
-  uncoverKeys,
-  withPublished,
-} from '../../../src/cli/commands/access/incoming-keys.ts'
 import { denialNotes } from '../../../src/cli/commands/access/notes.ts'
 import { meantPeer, peerOf } from '../../../src/cli/commands/access/peer-names.ts'
 import { rowsOf } from '../../../src/cli/commands/status.ts'
+import { requireNoDeniedName } from '../../../src/cli/commands/validators/consequences.ts'
 import type { OwnNode } from '../../../src/cli/commands/validators/own-node.ts'
 import { Client } from '../../../src/client/index.ts'
 import { makeSet, setOfGenesis } from '../../../src/codec/index.ts'
@@ -70,6 +66,7 @@ function aNode(
   let denylist: string[] = []
   /** The validators that each validator announces as denied. */
   const announced = new Map<number, number[]>()
+  const saved = {}
   function apply(request: SetRequest) {
     stored.push({ from: 10 * request.number, set: setOf(request) })
     board.moveTo(stored.at(-1).set)
@@ -87,9 +84,11 @@ function aNode(
       denylist,
       ...listsInHome(),
       denials: readDenials(paths.denials),
+      announcements: { saved, save: (latest) => Object.assign(saved, latest) },
     }
     const access = new PeerAccess(policy, sets, () => 1)
     for (const [validator, denied] of announced) access.noteDenials(idOf(validator), denied)
+    access.update()
     const chain = { set: sets.newest.set, faultModel: genesis.faultModel, finalHeight: 1_000, time: nowMs }
     const requests = openRequestsOf(board.applicable, incoming.requests, chain, access)
     const network = { peerId: self, access, guards: access.guards, connections: () => [], refused: () => [] }
@@ -110,18 +109,12 @@ function aNode(
   function deny(id = dansKey): string {
     const before = start().view
     const peers = [peerOf(id, before)]
-    peers.push(...coverIncomingKeys(home, peers, before).filter(({ peerId }) => peerId !== self))
     denylist = [...denylist, ...peers.map(({ peerId }) => peerId)]
     return denialNotes(peers, before, start().view).join('\n')
   }
-  function allow(id: string) {
-    uncoverKeys(home, [peerOf(id, undefined)], start().view)
-    denylist = denylist.filter((each) => each !== id)
-  }
   const denied = () => start().access.lists.denylist
-  return { paths, announced, start, sign, publish, apply, deny, allow, denied }
+  return { paths, announced, start, sign, publish, apply, deny, denied }
 }
-type Node = ReturnType<typeof aNode>
 
 /** A node whose lists the real `diseq access` edits. `onRequest` runs before it answers each request for its view. */
 function aCommandedNode(t: TestContext) {
@@ -148,70 +141,130 @@ const dansName = aValidator(dan).name
 
 const naming = (request: SetRequest) => new RegExp(`cannot be withdrawn: .*${fileOf(request).hash} `)
 
-/** Denies Dan, who then submits the request. */
-function assertStaysOut(node: Node, request: SetRequest): void {
-  assert.match(node.deny(), naming(request))
-  assert.match(node.start().alarm, naming(request))
+test('a name denies the keys of its rotations, whenever it is denied and whatever the node has seen', async (t) => {
+  const again = withEntries(requestFrom(rotation, { 4: 0 }), asDan(5))
+  for (const knownCount of [0, 1, 2]) {
+    const node = aCommandedNode(t)
+    for (const request of [rotation, again].slice(0, knownCount)) node.apply(request)
+    await node.run('deny', dansName)
+    for (const request of [rotation, again].slice(knownCount)) node.apply(request)
+    const { access, alarm } = node.start()
+    assert.deepEqual(new Set(node.denied()), new Set([dansKey, newKey, idOf(5)]))
+    assert.deepEqual([access.stateOfOwner(dansKey), access.deniedValidators], ['denied', [dan, 4, 5]])
+    assert.match(alarm, /still have voting power/)
+  }
+})
+
+test('a name denies no key of another name, of a later request, or beyond sets that the node lacks', (t) => {
+  const namesake = withEntries({ ...removal, number: 2 }, asDan(4))
+  for (const past of [[renaming], [removal, namesake], [namesake]]) {
+    const node = aNode(t, { past, listsInHome: () => ({ denylist: [`${dansKey}@company`] }) })
+    assert.deepEqual(node.denied(), [dansKey])
+  }
+})
+
+test("a signed rotation of a denied name admits nobody, and is named, but another's node keeps its access", async (t) => {
+  const node = aCommandedNode(t)
+  await node.sign(rotation)
+  assert.match(await node.run('deny', dansName), naming(rotation))
+  assert.match(node.start().alarm, naming(rotation))
   assert.equal(node.start().access.allows(newKey), false)
-  node.apply(request)
+  await node.run('allow', newKey, '--of', aValidator(ben).name)
+  assert.equal(node.start().access.allows(newKey), true)
+})
+
+test('an id denies one key, which suspends what it owns until a rotation replaces it', async (t) => {
+  const node = aCommandedNode(t)
+  assert.match(await node.run('deny', dansKey), /This denies one key/)
+  await node.sign(rotation)
+  assert.deepEqual(
+    [node.start().access.allows(newKey), node.start().access.stateOfOwner(dansKey)],
+    [true, 'denied'],
+  )
+  node.apply(rotation)
   const { access, alarm } = node.start()
-  assert.equal(access.allows(newKey), false)
-  assert.match(access.stateOfOwner(dansKey), /^(denied|left)$/)
-  assert.match(alarm, /still have voting power/)
-}
+  assert.deepEqual([access.allows(newKey), access.stateOfOwner(dansKey), alarm], [true, 'validator', ''])
+})
 
-test("a denial covers the company's incoming keys, by their name, their owner or its removal", async (t) => {
-  const owned = { allowlist: [`${newKey}@${dansKey}`] }
-  for (const [request, lists] of [
-    [withEntries(requestFrom(first, {}), asDan(4))],
-    [joining, owned],
-    [renaming],
-  ]) {
-    const node = aNode(t, lists)
-    await node.sign(request)
-    assertStaysOut(node, request)
+test('no new key is signed for a denied name, and the refusal names the steps for a stolen key', async (t) => {
+  const node = aCommandedNode(t)
+  const check = (request: SetRequest) =>
+    requireNoDeniedName(fileOf(request), { set: first, address: '' } as OwnNode)
+  await node.run('deny', dansName)
+  await assert.rejects(
+    check(rotation),
+    new RegExp(`"diseq access deny ${dansKey}" and then "diseq access allow`),
+  )
+  for (const request of [removal, renaming]) await check(request)
+  await node.run('deny', dansKey)
+  assert.match(await node.run('allow', dansName), /stays denied by its id/)
+  assert.deepEqual(node.listsInHome(), { allowlist: [], denylist: [dansKey] })
+  await check(rotation)
+})
+
+test("allowing a company's name releases all its keys, and allowing an id only that key", async (t) => {
+  for (const [word, denylist] of [
+    [dansName, []],
+    [newKey, [dansKey]],
+  ] as const) {
+    const node = aCommandedNode(t)
+    await node.run('deny', dansName)
+    node.apply(rotation)
+    await node.run('allow', word)
+    assert.deepEqual(node.listsInHome(), { allowlist: [], denylist })
   }
 })
 
-test('a signed file is covered, whichever of its signatures the company publishes', async (t) => {
-  for (const signer of [dan, anna]) {
-    const node = aNode(t, { persistentPeers: [`/ip4/127.0.0.1/tcp/1/p2p/${newKey}`] })
-    await node.sign(renaming)
-    node.publish(renaming, signer)
-    assertStaysOut(node, renaming)
-  }
+test("a backup without keys passes a company's denial on", async (t) => {
+  const node = aCommandedNode(t)
+  await node.run('deny', dansName)
+  t.mock.restoreAll()
+  const [backup, home] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+  await succeeds('backup', backup, '--no-keys', '--home', node.home)
+  await succeeds('restore', backup, '--home', home)
+  assert.deepEqual(loadConfig({ home, env: {} }).denylist, [`${dansKey}@company`])
 })
 
-test('a rotation is denied although the company has evicted its approval', (t) => {
-  const node = aNode(t)
-  node.publish(renaming, dan, ben, cleo)
-  for (let at = 1; at <= 8; at++) node.publish({ ...removal, until: 10_000 + at }, dan)
-  assertStaysOut(node, renaming)
+test('the keys that release 0.9.0 recorded with a denial stay denied, until they are allowed', async (t) => {
+  const node = aCommandedNode(t)
+  await node.run('deny', dansKey)
+  writeFileSync(node.paths.denials, JSON.stringify({ [dansKey]: [newKey, idOf(5)] }))
+  assert.deepEqual(node.denied(), [dansKey])
+  node.apply(renaming)
+  assert.deepEqual(node.denied(), [dansKey, newKey])
+  await assert.rejects(node.run('allow', newKey, '--of', 'self'), /--of lifts no denial/)
+  await node.run('allow', newKey)
+  assert.deepEqual([node.listsInHome(), node.denied()], [{ allowlist: [], denylist: [dansKey] }, [dansKey]])
+  assert.deepEqual(readDenials(node.paths.denials), { [dansKey]: [idOf(5)] })
 })
 
-test('a rotation that only release 0.8.0 would sign is denied', (t) => {
-  for (const request of [withEntries(rotation, aValidator(5, 0)), { ...rotation, until: 9e15 }]) {
-    const node = aNode(t)
-    node.publish(request, dan, ben, cleo)
-    assertStaysOut(node, request)
-  }
+test('a node follows the denial of a key by f + 1 voting power, also after a restart, and does not echo it', (t) => {
+  const home = tempDir(t)
+  const node = aNode(t, { home, past: [renaming] })
+  node.deny()
+  node.announced.set(ben, [dan, 4]).set(dan, [4])
+  assert.equal(
+    node.start().access.allows(newKey),
+    true,
+    'one validator may be faulty, and a former one has no power',
+  )
+  node.announced.set(cleo, [dan, 4])
+  assert.deepEqual([node.start().access.allows(newKey), node.start().access.deniedValidators], [false, [dan]])
+  node.announced.clear()
+  assert.equal(node.start().access.allows(newKey), false)
+  node.announced.set(cleo, [dan])
+  assert.equal(node.start().access.allows(newKey), true)
 })
 
-test('a company that has left stays out, although a later file gives its key another name', async (t) => {
-  const node = aNode(t, { past: [removal] })
-  const back = { ...rotation, number: 2 }
-  await node.sign(back)
-  await node.sign({ ...renaming, number: 2, until: 20_000 })
-  assertStaysOut(node, back)
-})
-
-test('a published removal does not hide a file that brings back former keys', async (t) => {
-  const node = aNode(t, { past: [rotation] })
-  const back = requestFrom(rotation, { [dan]: 1, 4: 0 })
-  await node.sign(back)
-  node.publish(requestFrom(rotation, { 4: 0 }), anna)
-  assert.match(node.deny(newKey), naming(back))
-  assert.deepEqual(node.denied(), [newKey, dansKey])
+test('announced denials never cost a node its quorum', (t) => {
+  const node = aNode(t, { past: [renaming] })
+  node.deny()
+  node.announced.set(anna, [cleo, 4]).set(ben, [cleo, 4])
+  assert.deepEqual(node.denied(), [dansKey, idOf(cleo)])
+  assert.match(
+    node.start().alarm,
+    new RegExp(`^this node admits .* no quorum.* "diseq access deny ${newKey}"`),
+  )
 })
 
 test('a signed file that only gives the company more power is named', async (t) => {
@@ -220,139 +273,6 @@ test('a signed file that only gives the company more power is named', async (t) 
   await node.sign(raise)
   assert.equal(node.start().incoming.open.size, 0)
   assert.match(node.deny(), naming(raise))
-})
-
-test('a file that was signed under release 0.8.0 may remove any validator', (t) => {
-  const node = aNode(t)
-  writeFileSync(
-    node.paths.incoming,
-    JSON.stringify([{ peerId: newKey, name: 'x', number: 1, until: 10_000 }]),
-  )
-  assert.match(
-    node.deny(),
-    new RegExp(`cannot be withdrawn: a file .*needs "diseq access deny ${newKey}"`, 's'),
-  )
-  assert.deepEqual(node.denied(), [dansKey, newKey])
-})
-
-test('decoys neither displace a rotation nor deny anybody', (t) => {
-  const node = aNode(t)
-  const decoys = Array.from({ length: 16 }, (_, at) => asDan(20 + at))
-  node.publish(withEntries(removal, ...decoys), dan)
-  for (let at = 0; at < 3; at++) node.publish(withEntries(removal, asDan(10 + at)), dan)
-  node.publish(rotation, ben)
-  assert.match(node.deny(), /further incoming keys/)
-  assert.deepEqual(node.denied(), [dansKey])
-  node.apply(rotation)
-  assert.deepEqual(node.denied(), [dansKey, newKey])
-  assert.equal(node.start().access.stateOfOwner(dansKey), 'denied')
-  assert.deepEqual(node.start().access.deniedValidators, [dan, 4])
-})
-
-test('a request that gets its signatures after the denial admits nobody, and raises the alarm', async (t) => {
-  const node = aNode(t)
-  node.publish(rotation, dan)
-  assert.doesNotMatch(node.deny(), /withdrawn/)
-  assert.deepEqual(node.start().view.requests[0]?.deniedKeys, [newKey])
-  await node.sign(rotation)
-  assert.equal(node.start().access.allows(newKey), false)
-  assert.match(node.start().alarm, naming(rotation))
-  node.allow(newKey)
-  assert.equal(node.start().access.allows(newKey), true)
-})
-
-test("another validator cannot use a denial to deny others' nodes", (t) => {
-  const node = aNode(t, { persistentPeers: [`/ip4/127.0.0.1/tcp/1/p2p/${newKey}`] })
-  node.publish(renaming, ben)
-  node.deny()
-  node.apply(removal)
-  assert.equal(node.start().access.allows(newKey), true)
-})
-
-test("a rotation to the key of another company's node spares that node until it takes effect", async (t) => {
-  for (const options of [{ allowlist: [`${newKey}@${idOf(anna)}`] }, { self: newKey }]) {
-    const node = aNode(t, options)
-    if (!options.self) await node.sign(rotation)
-    node.publish(rotation, anna, ben, cleo)
-    assert.match(node.deny(), naming(rotation))
-    assert.match(node.start().alarm, naming(rotation))
-    assert.deepEqual(node.denied(), [dansKey])
-    node.apply(rotation)
-    assert.equal(node.start().access.stateOfOwner(dansKey), 'denied')
-  }
-})
-
-test('a node that does not know the request is told to deny a key that the signer spares', async (t) => {
-  const lists = { allowlist: [`${newKey}@${idOf(ben)}`] }
-  const [signer, other] = [aNode(t, lists), aNode(t, { ...lists, self: idOf(cleo) })]
-  await signer.sign(rotation)
-  const [, printed = ''] =
-    /needs "diseq access deny (\w+)".*supersede the request before/.exec(signer.deny()) ?? []
-  assert.equal(printed, newKey)
-  for (const id of [dansKey, printed]) other.deny(id)
-  other.apply(rotation)
-  assert.equal(other.start().access.stateOfOwner(dansKey), 'denied')
-})
-
-test('a covered key that has joined for another company may get more power as the denied one leaves', async (t) => {
-  const node = aNode(t)
-  node.publish(rotation, dan)
-  node.deny()
-  node.apply(joining)
-  await node.sign(requestFrom(joining, { [dan]: 0, 4: 2 }))
-  assert.deepEqual([node.denied(), node.start().view.requests[0]?.deniedKeys], [[dansKey], []])
-})
-
-test("a newcomer joins, although the company has listed the newcomer's key as its own", async (t) => {
-  const node = aNode(t)
-  await node.sign(joining)
-  node.publish(rotation, dan)
-  node.deny()
-  assert.equal(node.start().access.allows(newKey), true)
-  node.apply(joining)
-  node.apply(requestFrom(joining, { [dan]: 0 }))
-  assert.deepEqual(node.denied(), [dansKey])
-})
-
-test("a denial spares another company's rotation, and a former key stands for no company", async (t) => {
-  const node = aNode(t, { past: [rotation] })
-  await node.sign(withEntries(requestFrom(rotation, { 4: 0 }), asDan(5)))
-  node.deny()
-  node.deny(idOf(ben))
-  assert.deepEqual(node.denied(), [dansKey, idOf(ben)])
-})
-
-test("a later request replaces a stolen key, at its signers' nodes and at others", async (t) => {
-  for (const isSigner of [true, false]) {
-    const node = aNode(t)
-    node.publish(withEntries(removal, asDan(9)), dan)
-    node.deny()
-    if (isSigner) await node.sign(rotation)
-    assert.equal(node.start().access.allows(newKey), isSigner)
-    node.apply(rotation)
-    const { access, alarm } = node.start()
-    assert.deepEqual([access.allows(newKey), access.stateOfOwner(dansKey), alarm], [true, 'validator', ''])
-  }
-})
-
-test('a node whose denial has missed a key names it, once f + 1 voting power denies that key', (t) => {
-  for (const request of [rotation, renaming]) {
-    const [node, signer] = [aNode(t), aNode(t, { self: idOf(ben) })]
-    signer.publish(request, ben, cleo, dan)
-    for (const each of [node, signer]) {
-      each.deny()
-      each.apply(request)
-    }
-    const { deniedValidators } = signer.start().access
-    node.announced.set(ben, deniedValidators).set(dan, deniedValidators)
-    assert.equal(node.start().alarm, '', 'one validator may be faulty, and a former one has no power')
-    assert(node.start().access.needsDenials, 'the signers may deny the key long after the change')
-    node.announced.set(cleo, deniedValidators)
-    assert.match(node.start().alarm, new RegExp(`^this node admits .* run "diseq access deny ${newKey}"$`))
-    node.deny(newKey)
-    assert.match(node.start().alarm, /^this node denies validators/)
-    assert.equal(node.start().access.allows(newKey), false)
-  }
 })
 
 test('no missed key is named after a stolen key is replaced, or on the word of a denied validator', (t) => {
@@ -415,17 +335,6 @@ test("a company's node that has become a validator is its successor, also if it 
   )
 })
 
-test('naming a denied company as the owner of its key does not release that key', async (t) => {
-  const node = aCommandedNode(t)
-  await node.sign(rotation)
-  await node.run('deny', dansName)
-  await assert.rejects(
-    node.run('allow', newKey, '--of', dansKey),
-    /name its owner once its request has taken effect/,
-  )
-  assertStaysOut(node, rotation)
-})
-
 test('the entry of a successor is not removed until the successor is denied', async (t) => {
   const node = aCommandedNode(t)
   await node.run('allow', newKey, '--of', dansName)
@@ -444,73 +353,11 @@ test('a node with an older database keeps the files that it has signed since', a
   assert.deepEqual([...aNode(t, { home, past }).start().incoming.open.keys()], [newKey])
 })
 
-test("removing a denied company's entry does not end its key's cover", async (t) => {
-  for (const isEarly of [true, false]) {
-    const node = aCommandedNode(t)
-    await node.run('allow', newKey, '--of', dansName)
-    node.publish(joining, dan)
-    await node.run('deny', dansName)
-    if (!isEarly) node.apply(joining)
-    await node.run('remove', newKey)
-    if (isEarly) node.apply(joining)
-    assert.deepEqual([node.listsInHome().allowlist, node.denied()], [[], [dansKey, newKey]])
-  }
-})
-
-test("removing a denied company's account does not end its key's cover", (t) => {
-  const home = tempDir(t)
-  const node = aNode(t, { home })
-  node.publish(joining, dan)
-  const { view } = node.start()
-  const owner = { name: dansName, peerId: dansKey, state: 'validator' }
-  const withAccount = { ...view, peers: [...view.peers, { peerId: newKey, reasons: ['account'], owner }] }
-  coverIncomingKeys(home, [peerOf(dansKey, view)], withAccount)
-  node.deny()
-  node.apply(joining)
-  assert.deepEqual(node.denied(), [dansKey, newKey])
-})
-
-test('a backup restores the covered keys, and has no file that release 0.8.0 would refuse', async (t) => {
-  const node = aCommandedNode(t)
-  node.publish(rotation, dan)
-  await node.run('deny', dansName)
-  t.mock.restoreAll()
-  const [backup, home] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
-  await succeeds('backup', backup, '--home', node.home)
-  assert(!readdirSync(backup).includes('denials.json'))
-  await succeeds('restore', backup, '--home', home)
-  assert.deepEqual(readDenials(homePaths(home).denials), { [dansKey]: [newKey] })
-})
-
-test("a denial covers a request that has expired only by this node's clock", async (t) => {
-  for (const isFile of [true, false]) {
-    const home = tempDir(t)
-    const node = aNode(t, { home, nowMs: rotation.until + 1_000 })
-    if (isFile) await aNode(t, { home }).sign(rotation)
-    else node.publish(rotation, ben, cleo, dan)
-    assert.equal(node.start().incoming.open.size, 0)
-    assertStaysOut(node, rotation)
-  }
-})
-
 test('`keys --rotate` warns that waiting keys may be stolen too', async (t) => {
   const { home } = aCommandedNode(t)
   const rotate = () => succeeds('keys', '--rotate', '--name', 'dan', '--home', home)
   assert.doesNotMatch(await rotate(), /stolen/)
   assert.match(await rotate(), /waiting since .* stolen since, delete .*keys\/next and repeat/)
-})
-
-test("allowing a company's key only releases it, even after the company itself", async (t) => {
-  const node = aCommandedNode(t)
-  await node.sign(rotation)
-  await node.run('deny', dansName)
-  writeFileSync(node.paths.incoming, '[]')
-  await node.run('allow', dansName)
-  assert.match(await node.run('allow', newKey), /only released/)
-  assert.deepEqual(
-    [node.listsInHome(), readDenials(node.paths.denials)],
-    [{ allowlist: [], denylist: [] }, {}],
-  )
 })
 
 test('allowing a denied id that nothing covers lists it, as in release 0.8.0, and says so', async (t) => {
@@ -520,50 +367,12 @@ test('allowing a denied id that nothing covers lists it, as in release 0.8.0, an
   assert.deepEqual(node.listsInHome(), { allowlist: [newKey], denylist: [] })
 })
 
-test('allowing a former validator that a decoy brings back says that it has no access', async (t) => {
-  const node = aCommandedNode(t)
-  const without = requestFrom(first, { [cleo]: 0 })
-  node.apply(without)
-  node.publish(requestFrom(without, { [cleo]: 1, [dan]: 0 }), dan)
-  await node.run('deny', dansName)
-  assert.match(await node.run('allow', idOf(cleo)), /only released/)
-})
-
 test("a decoy cannot give a denied key another company's name", async (t) => {
   const node = aCommandedNode(t)
   const { name } = aValidator(ben)
   node.publish(withEntries(requestFrom(first, { [ben]: 0 }), { ...aValidator(4), name }), dan)
   await node.run('deny', dansName, newKey)
   assert.doesNotMatch(await node.run('allow', name), new RegExp(newKey))
-})
-
-test('allowing a covered key releases it, and only a second command lists it', async (t) => {
-  const node = aCommandedNode(t)
-  node.publish(renaming, ben)
-  await node.run('deny', dansName)
-  assert.match(await node.run('allow', newKey), /only released from the denial/)
-  assert.deepEqual([node.listsInHome().allowlist, readDenials(node.paths.denials)], [[], {}])
-  assert.doesNotMatch(await node.run('allow', newKey), /only released/)
-  assert.deepEqual(node.listsInHome().allowlist, [newKey])
-})
-
-test('allowing a name says that its incoming keys stay denied', async (t) => {
-  const node = aCommandedNode(t)
-  await node.sign(rotation)
-  await node.run('deny', dansName)
-  assert.match(await node.run('allow', dansName), new RegExp(`stay denied until .* allow ${newKey}"`))
-})
-
-test('undoing a denial releases its covered keys, and a damaged record leaves the denylist in force', (t) => {
-  const node = aNode(t)
-  node.publish(rotation, dan)
-  node.deny()
-  node.allow(dansKey)
-  node.apply(rotation)
-  assert.deepEqual([node.denied(), readDenials(node.paths.denials)], [[], {}])
-  writeFileSync(node.paths.denials, '{"')
-  node.deny(newKey)
-  assert.deepEqual(node.denied(), [newKey])
 })
 
 test("a standby that lacks a denial does not cancel its validator's announcement", () => {
@@ -575,17 +384,6 @@ test("a standby that lacks a denial does not cancel its validator's announcement
   access.noteDenials(idOf(anna), [dan])
   access.noteDenials(newKey, [])
   assert.equal(access.graceEndOf(dansKey), undefined)
-})
-
-test("the command's own search keeps the node's requests, and is incomplete after pruning or a change", () => {
-  const requests = [{ id: 'unlisted', mayHaveQuorum: false }]
-  const view = { setNumber: 0, peers: [], requests } as unknown as AccessView
-  const searched = (firstHeight: number, number: number) => {
-    const own = { genesis, set: { ...first, number }, setFrom: 1, status: { firstHeight } } as OwnNode
-    return withPublished(view, { own, applicable: [] })
-  }
-  assert.deepEqual(searched(1, 0), { ...view, hasAllRequests: true })
-  assert.deepEqual([searched(9, 0).hasAllRequests, searched(1, 1).hasAllRequests], [false, false])
 })
 
 test("a decoy in a request does not keep the company's real key from being denied as a typo", () => {

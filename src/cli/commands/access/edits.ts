@@ -1,8 +1,9 @@
 // `diseq access deny`, `allow` and `remove`.
-import { type Owner, splitEntry } from '../../../accounts/index.ts'
+import { companySuffix, type Owner, splitEntry } from '../../../accounts/index.ts'
 import { ClientError } from '../../../client/index.ts'
 import { homePaths } from '../../../home/home-paths.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
+import { withoutCompanies } from '../../../membership/denials.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
 import type { CommonOptions, Context } from '../../command.ts'
 import { Failure, UsageError } from '../../errors.ts'
@@ -12,10 +13,10 @@ import { requireHome } from '../../home-folder.ts'
 import { isNodeRunning } from '../../node-liveness.ts'
 import { recordConfirmed, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
-import { companiesOf, coverIncomingKeys, markCovered, uncoverKeys, withAllRequests } from './incoming-keys.ts'
+import { markCovered, uncoverKeys } from './covered-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
 import { meantPeer, type Peer, peerOf, peersOf, peerText } from './peer-names.ts'
-import { type Place, requireOwners, runningView, storedView } from './view.ts'
+import { type Place, runningView, storedView } from './view.ts'
 
 export interface EditOptions extends CommonOptions, Place {
   readonly of?: string
@@ -42,7 +43,7 @@ interface Edit {
 export const edits = {
   deny: {
     description:
-      'disconnect and refuse peers at once, even validators, with the nodes and accounts that they own',
+      "disconnect and refuse peers at once, with the nodes and accounts that they own; a validator's name also denies its later keys, and an id only that key",
     result: 'denied',
     sentence: (peer) => `Denied ${whichKeys(peer)}${peerText(peer)}.`,
     placesOf: () => ({ denylist: true }),
@@ -53,9 +54,10 @@ export const edits = {
     result: 'allowed',
     sentence: (peer) => `Allowed ${peerText(peer)}.`,
     // The allowlist would outlast a validator's removal, and would lift an account's limits.
-    placesOf: ({ peerId, reasons }, { owner, offline }) =>
+    placesOf: ({ peerId, reasons, isCompany }, { owner, offline }) =>
       owner === undefined &&
-      (reasons.includes('account') ||
+      (isCompany ||
+        reasons.includes('account') ||
         (reasons.includes('incoming') && reasons.includes('denylist')) ||
         (offline
           ? offline.denylist.includes(peerId) || reasons.includes('denylist')
@@ -79,8 +81,6 @@ const offlineAllowNote =
 /** A proposer need not hold the node key that it lists, so it can choose an id that `deny` takes for a mistake. */
 const chosenIdRemedy =
   ' (if a change request has exactly this id, add it to "denylist" in config.yaml, and deny any others again)'
-const unreadDenialNote =
-  "This home's files cannot be read, so the denial covers no incoming keys. Repeat it once the node runs."
 
 export async function change(
   edit: Edit,
@@ -95,20 +95,13 @@ export async function change(
   // Neither a stopped node nor a damaged file may keep the operator from denying a peer id.
   const filesView = () => storedView(home).catch(() => undefined)
   const view = running ?? (await filesView())
-  if (of !== undefined && running !== undefined) requireOwners(running, options)
   const registryOf = async () => ({ ...(view ?? (await storedView(home))), self })
   const owner = of === undefined ? undefined : await resolveOwner(of, registryOf, terminal)
   // Only one key of a name can be allowed at a time, as another may be stolen.
   const named = words.flatMap((word) => peersOf(word, view, edit !== edits.allow))
-  const peers = edit === edits.allow && owner === undefined ? markCovered(home, named) : named
-  if (peerOf(owner ?? '', view).reasons.includes('denylist'))
-    requireNoFault(markCovered(home, named), '', ({ reasons }) =>
-      reasons.includes('incoming')
-        ? 'is an incoming key of a denied company; name its owner once its request has taken effect'
-        : undefined,
-    )
+  const peers = edit === edits.allow ? markCovered(home, named) : named
   requireNoFault(peers, edit === edits.deny ? chosenIdRemedy : '', (peer) =>
-    peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, owner),
+    peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, { owner, self }),
   )
   if (edit === edits.remove)
     requireNoSuccessor(
@@ -121,48 +114,22 @@ export async function change(
       peers.map(({ peerId }) => ({ kind: 'peer', id: peerId })),
       view.setNumber,
     )
-  const apply = async (known: AccessView | undefined) => {
-    const wasListed = await writeLists(home, peers, edit, { owner, isStopped: running === undefined }, () => {
-      if (edit === edits.allow) uncoverKeys(home, peers, known)
-      if (edit === edits.deny && known !== undefined)
-        peers.push(...coverIncomingKeys(home, peers, known).filter(({ peerId }) => peerId !== self))
-    })
-    const isDone = (each: AccessView) => isApplied(each, peers, edit, owner)
-    return { wasListed, applied: running && (await appliedView(options, isDone).catch(unlessSilent)) }
-  }
-  const { wasListed, applied: first } = await apply(view)
-  const applied = edit === edits.deny && first ? await denyLateKeys(first, peers, options, apply) : first
+  const intent = { owner, isStopped: running === undefined }
+  const wasListed = await writeLists(home, peers, edit, intent, view)
+  const isDone = (each: AccessView) => isApplied(each, peers, edit, owner)
+  const applied = running && (await appliedView(options, isDone).catch(unlessSilent))
   const done = peers.filter(
     ({ peerId, reasons }) => edit !== edits.remove || wasListed.has(peerId) || reasons.includes('allowlist'),
   )
   for (const line of json ? [jsonOf(edit, done)] : sentencesOf(edit, peers, done)) terminal.print(line)
   const after = applied ?? (await filesView())
-  for (const note of notesAbout(edit, peers, view, after)) terminal.note(formatText(note))
+  for (const note of view && after ? edit.notesOf(peers, view, after) : []) terminal.note(formatText(note))
   if (applied !== undefined) return
   if (running === undefined && edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
   if (running !== undefined || (await isNodeRunning(home)))
     throw new Failure(
       `${homePaths(home).config} is changed, but the node does not respond, and may still apply its old lists; check with "diseq access"`,
     )
-}
-
-/** Searches the blocks that the node has not, and denies the incoming keys in them too. That can take long during a flood, so
- *  it follows the denial itself. */
-async function denyLateKeys(
-  view: AccessView,
-  denied: readonly Peer[],
-  { node }: Place,
-  deny: (view: AccessView) => Promise<{ readonly applied: AccessView | undefined }>,
-): Promise<AccessView | undefined> {
-  if (companiesOf(denied, view).length === 0) return view
-  const complete = await withAllRequests(view, node)
-  const { applied } = await deny(complete)
-  return applied && { ...applied, requests: complete.requests, hasAllRequests: complete.hasAllRequests }
-}
-
-function notesAbout(edit: Edit, peers: readonly Peer[], before?: AccessView, after?: AccessView): string[] {
-  if (before === undefined) return edit === edits.deny ? [unreadDenialNote] : []
-  return after === undefined ? [] : edit.notesOf(peers, before, after)
 }
 
 /** A name can stand for several keys, so the output says which is which. */
@@ -180,7 +147,7 @@ function unlessSilent(error: unknown): undefined {
 async function appliedView(place: Place, isDone: (view: AccessView) => boolean): Promise<AccessView> {
   if (await until(async () => isDone(await runningView(place)))) return runningView(place)
   throw new Failure(
-    `${homePaths(place.home).config} is changed, but the node has not applied it; a variable or flag may set the list`,
+    `${homePaths(place.home).config} is changed, but the node has not applied it; a variable or flag may set the list, or other validators deny the peer`,
   )
 }
 
@@ -212,8 +179,14 @@ function faultOf(
   edit: Edit,
   peer: Peer,
   view: AccessView | undefined,
-  owner: Intent['owner'],
+  { owner, self }: Pick<Intent, 'owner'> & { readonly self: string },
 ): string | undefined {
+  if (
+    edit === edits.deny &&
+    peer.isCompany &&
+    view?.validators.some(({ name, peerId }) => name === peer.name && peerId === self)
+  )
+    return "has the name of this node's own validator; deny it by its id"
   if (edit !== edits.allow) {
     const meant = meantPeer(peer.peerId, view)
     return meant && `is not a known peer; did you mean ${peerText(meant)}?`
@@ -232,43 +205,73 @@ function faultOf(
 async function writeLists(
   home: string,
   peers: readonly Peer[],
-  { placesOf }: Edit,
+  edit: Edit,
   { owner, isStopped }: Pick<Intent, 'owner'> & { readonly isStopped: boolean },
-  whileLocked: () => void,
+  view: AccessView | undefined,
 ): Promise<ReadonlySet<string>> {
-  const changed = (before: PeerLists, list: keyof PeerLists) => {
-    let entries = before[list]
-    for (const peer of peers) {
-      const isListed = placesOf(peer, { owner, offline: isStopped ? before : undefined })[list]
-      const isOwn = (entry: string) => splitEntry(entry).peer === peer.peerId
-      if (isListed === false) entries = entries.filter((entry) => !isOwn(entry))
-      if (isListed !== true) continue
-      if (!entries.some(isOwn)) entries = [...entries, peer.peerId]
-      const entry = owner ? `${peer.peerId}@${owner}` : peer.peerId
-      if (owner !== undefined) entries = entries.map((each) => (isOwn(each) ? entry : each))
-    }
-    return [...new Set(entries)]
-  }
   const wasListed = new Set<string>()
   await editLists(home, (before) => {
-    whileLocked()
+    let { allowlist, denylist } = before
+    for (const peer of peers) {
+      const places = edit.placesOf(peer, { owner, offline: isStopped ? before : undefined })
+      if (places.allowlist !== undefined) allowlist = withListed(allowlist, peer, places.allowlist, owner)
+      if (places.denylist === true)
+        denylist = [...denylist, peer.peerId + (peer.isCompany ? companySuffix : '')]
+    }
+    if (edit === edits.allow) {
+      denylist = released(denylist, peers, view)
+      uncoverKeys(home, peers, view)
+    }
     for (const entry of before.allowlist) wasListed.add(splitEntry(entry).peer)
-    return { allowlist: changed(before, 'allowlist'), denylist: changed(before, 'denylist') }
+    return { allowlist: [...new Set(allowlist)], denylist: [...new Set(denylist)] }
   })
   return wasListed
 }
 
-function isApplied(
-  view: AccessView,
-  peers: readonly Peer[],
-  { placesOf }: Edit,
+function withListed(
+  allowlist: readonly string[],
+  { peerId }: Peer,
+  isListed: boolean,
   owner: Intent['owner'],
-): boolean {
+): readonly string[] {
+  const isOwn = (entry: string) => splitEntry(entry).peer === peerId
+  if (!isListed) return allowlist.filter((entry) => !isOwn(entry))
+  const entry = owner ? `${peerId}@${owner}` : peerId
+  if (!allowlist.some(isOwn)) return [...allowlist, entry]
+  return owner === undefined ? allowlist : allowlist.map((each) => (isOwn(each) ? entry : each))
+}
+
+/** A name lifts its company's denial, but none by id, because such a key may be stolen. An id releases only that key, so the
+ *  other keys of its company stay denied, by id. */
+function released(
+  denylist: readonly string[],
+  peers: readonly Peer[],
+  view: AccessView | undefined,
+): string[] {
+  const companiesOf = (some: readonly Peer[]) =>
+    (view?.deniedCompanies ?? []).filter(({ keys }) =>
+      keys.some((key) => some.some(({ peerId }) => peerId === key)),
+    )
+  const byId = peers.filter(({ isCompany }) => !isCompany)
+  const kept = companiesOf(byId).flatMap(({ keys }) => keys)
+  return withoutCompanies(denylist, companiesOf(peers), kept).filter((entry) =>
+    byId.every(({ peerId }) => peerId !== splitEntry(entry).peer),
+  )
+}
+
+function isApplied(view: AccessView, peers: readonly Peer[], edit: Edit, owner: Intent['owner']): boolean {
   return peers.every((peer) => {
+    if (peer.isCompany && edit !== edits.remove)
+      return (
+        view.deniedCompanies.some(({ keys }) => keys.some((key) => key === peer.peerId)) ===
+        (edit === edits.deny)
+      )
     const now = peerOf(peer.peerId, view)
     const ownerNow = now.owner && (now.owner.state === 'self' ? 'self' : now.owner.peerId)
     const hasOwner =
       owner === undefined || owner === ownerNow || (owner === null && now.reasons.includes('account'))
-    return hasOwner && lists.every((list) => placesOf(peer, { owner })[list] !== !now.reasons.includes(list))
+    return (
+      hasOwner && lists.every((list) => edit.placesOf(peer, { owner })[list] !== !now.reasons.includes(list))
+    )
   })
 }

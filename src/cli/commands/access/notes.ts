@@ -3,7 +3,6 @@ import type { AccessView } from '../../../node/api/access-view.ts'
 import { irrevocableRequestsText } from '../../../node/health/permissions-view.ts'
 import { shellWord } from '../../format.ts'
 import { ownerText, successorText } from '../../owners.ts'
-import { companiesOf, incomingKeysOf } from './incoming-keys.ts'
 import { meantPeer, type Peer, peerOf, peerText } from './peer-names.ts'
 
 export function denialNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
@@ -31,7 +30,7 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
     ...after.successors
       .filter(({ predecessor }) => denied.some(({ peerId }) => peerId === predecessor.peerId))
       .map((successor) => `Warning: ${successorText(successor)}.`),
-    ...requestNotes(denied, before, after),
+    ...requestNotes(validators, after),
     after.anonymousPeers.reads.length > 0
       ? 'This node is not permissioned, so a denied peer can return under a new peer id.'
       : 'A denied peer can still read and write through any node that has not denied it.',
@@ -44,50 +43,27 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
   ]
 }
 
-/** Says what a denial means for the open change requests. */
-function requestNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
-  const validator = denied.find(({ reasons }) => reasons.includes('validator'))
-  const incoming = denied.flatMap(({ peerId, reasons }) => (reasons.includes('incoming') ? peerId : []))
-  // Includes the keys that this node spares for now, because a node that does not know the request would never deny them.
-  const signed = after.requests.filter(({ mayHaveQuorum }) => mayHaveQuorum)
-  const keys = [
-    ...new Set([...incoming, ...incomingKeysOf(denied, before, signed).map(({ peerId }) => peerId)]),
-  ]
-  const undo = keys.map((id) => `"diseq access allow ${id}"`).join(' or ')
-  const irrevocable = irrevocableRequestsText(after.requests, (request) =>
-    [...denied, ...incomingKeysOf(denied, before, [request])].map(({ peerId }) => peerId),
+/** Says what a denial means for later keys, and for the open change requests. */
+function requestNotes(validators: readonly Peer[], after: AccessView): string[] {
+  const notes = validators.flatMap(({ name, isCompany }) =>
+    isCompany || !name
+      ? []
+      : `This denies one key, which a rotation can replace. To expel the company, run "diseq access deny ${shellWord(name)}".`,
   )
+  const irrevocable = irrevocableRequestsText(after.requests)
+  if (irrevocable === undefined) return notes
+  const [validator] = validators
   const supersede =
     validator === undefined
       ? 'Any other change supersedes it'
-      : `Supersede it now, with "diseq validators propose --remove ${shellWord(validator.name || 'INDEX')} --publish", or with a request that replaces those keys by others`
-  const notes = []
-  if (irrevocable !== undefined)
-    notes.push(`Warning: ${irrevocable}. ${supersede}. If it takes effect first, its keys stay denied.`)
-  if (companiesOf(denied, before).length === 0) return notes
-  if (keys.length > 0)
-    notes.push(
-      `A node that runs release 0.8.0, does not know the request, or denies the company after it takes effect, needs "diseq access deny ${keys.join(' ')}". If you want the request to take effect, because it replaces a stolen key or brings in another company, run ${undo} on every node that has denied it. If a key is that of another company's node, supersede the request before you allow it.`,
-    )
-  if (incomingKeysOf(denied, before, after.requests).some(({ peerId }) => !incoming.includes(peerId)))
-    notes.push(
-      'Open requests have further incoming keys for it, which this node denies if such a request takes effect; "diseq validators requests" lists them.',
-    )
-  if (!before.hasAllRequests && !after.hasAllRequests)
-    notes.push(
-      'This node may not know every open change request. Once it has caught up, check that "diseq access" shows the same denied peers as at another node.',
-    )
-  return notes
+      : `Supersede it now, with "diseq validators propose --remove ${shellWord(validator.name || 'INDEX')} --publish"`
+  return [...notes, `Warning: ${irrevocable}. ${supersede}.`]
 }
 
 export function allowNotes(allowed: readonly Peer[], before: AccessView, after: AccessView): string[] {
   return allowed.flatMap((peer) => {
-    const { peerId, name } = peer
+    const { peerId } = peer
     const now = peerOf(peerId, after)
-    const stillDenied = after.peers.filter(
-      (each) =>
-        name && each.name === name && each.reasons.includes('incoming') && each.reasons.includes('denylist'),
-    )
     const meant = meantPeer(peerId, before)
     const hasAccess = after.peers.some((each) => each.peerId === peerId && each.reads.length > 0)
     // Released programs rely on `allow` to list a denied peer that no denial is known to cover.
@@ -99,9 +75,6 @@ export function allowNotes(allowed: readonly Peer[], before: AccessView, after: 
         ? []
         : [`${peerId} is almost the same as ${peerText(meant)}, so one of them is mistyped.`]),
       ...(hasAccess ? [] : [`${peerId} ${whyKeptOut(now)}.`]),
-      ...stillDenied.map(
-        (key) => `The incoming keys of ${name} stay denied until you run "diseq access allow ${key.peerId}".`,
-      ),
       ...(wasOut && !now.owner && now.reasons.includes('allowlist')
         ? [
             `Warning: this ${now.reasons.includes('former-validator') ? 'is a former validator' : 'peer is now on the allowlist, without an owner'}. It can read and write until you run "diseq access remove ${peerId}".`,
@@ -112,6 +85,7 @@ export function allowNotes(allowed: readonly Peer[], before: AccessView, after: 
 }
 
 function whyKeptOut({ owner, reasons }: Peer): string {
+  if (reasons.includes('denylist')) return 'stays denied by its id'
   if (owner && !reasons.includes('validator'))
     return `is still refused, because its owner is ${ownerText(owner)}`
   return reasons.every((reason) => reason === 'former-validator')

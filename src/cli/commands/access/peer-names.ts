@@ -7,6 +7,8 @@ import { UsageError } from '../../errors.ts'
 
 export type Peer = Pick<AccessView['peers'][number], 'name' | 'reasons' | 'owner'> & {
   readonly peerId: string
+  /** The operator has named its company, rather than this key. */
+  readonly isCompany?: boolean
 }
 
 /** Real ids are random, and differ in about 40 characters. */
@@ -21,11 +23,17 @@ export function peersOf(word: string, view: AccessView | undefined, takesAllOfNa
     throw new UsageError(`${word}: pass the peer id alone; --of names its owner`)
   if (view === undefined) throw new UsageError(`${word}: not a peer id, and this home's names cannot be read`)
   const namesakes = view.peers.filter(({ name }) => name === word)
-  // During a rotation, the name means the keys that are being replaced. A denial adds the others (incoming-keys.ts).
-  const present = namesakes.filter(({ reasons }) => !reasons.includes('incoming'))
-  const named = present.length > 0 ? present : namesakes
+  // During a rotation, the name means the keys that are being replaced, which the chain will link to the new ones.
+  const isRegistered = ({ reasons }: Peer) =>
+    reasons.includes('validator') || reasons.includes('former-validator')
+  const present = namesakes.filter((peer) => isRegistered(peer) || !peer.reasons.includes('incoming'))
+  const isDeniedName = view.deniedCompanies.some(({ name }) => name === word)
+  const named = (present.length > 0 ? present : namesakes).map((peer) => ({
+    ...peer,
+    isCompany: isRegistered(peer) && (takesAllOfName || isDeniedName),
+  }))
   if (named.length === 0) throw new UsageError(`${word}: not a peer id, nor a peer's name in "diseq access"`)
-  if (named.length === 1 || takesAllOfName) return named
+  if (named.length === 1 || takesAllOfName || isDeniedName) return named
   const choices = named.map(({ peerId, reasons }) => `${peerId} (${reasons.join(', ')})`)
   throw new UsageError(`${word} has several peer ids; pass those that you mean: ${choices.join(', ')}`)
 }

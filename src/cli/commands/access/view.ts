@@ -14,7 +14,7 @@ export interface Place {
 
 const timeoutMs = 10_000
 
-/** A node of release 0.7.0 or older reports no validators here. @throws ClientError if the node does not respond. */
+/** @throws ClientError if the node does not respond. */
 export async function runningView({ home, node }: Place): Promise<AccessView> {
   const { peerId, isReady } = await new Client({ nodes: [node], timeoutMs, busyTimeoutMs: 0 }).status()
   if (peerId !== peerIdOfHome(home))
@@ -24,18 +24,9 @@ export async function runningView({ home, node }: Place): Promise<AccessView> {
   })
   if (reply.ok) {
     const view = (await reply.json()) as AccessView
-    const { setNumber = 0, validators = [], unowned = [], requests = [], hasAllRequests = false } = view
-    const { successors = [] } = view
-    // A node that is not ready may lack blocks, and so the requests in them.
-    return {
-      ...view,
-      setNumber,
-      validators,
-      successors,
-      unowned,
-      requests,
-      hasAllRequests: hasAllRequests && isReady,
-    }
+    // A node of release 0.9.0 denies no companies. One that is not ready may lack blocks, and so the requests in them.
+    const { deniedCompanies = [] } = view
+    return { ...view, deniedCompanies, hasAllRequests: view.hasAllRequests && isReady }
   }
   await reply.body?.cancel()
   throw new Failure(
@@ -66,10 +57,4 @@ export async function currentView(
 export function storedNote(home: string): string {
   const state = isThere(homePaths(home).processId) ? 'does not respond' : 'is not running'
   return `The node ${state}, so this is from its files. It lacks later changes of validators, and the variables and flags of its service.`
-}
-
-/** @throws Failure for a running node that would refuse its files once they name an owner. */
-export function requireOwners({ validators }: AccessView, { node }: Place): void {
-  if (validators.length === 0)
-    throw new Failure(`${node}: this release knows no owners; upgrade and restart the node`)
 }

@@ -4,6 +4,7 @@ import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { admitIncoming } from '../access/admit-incoming.ts'
+import { requireNoDeniedName } from './consequences.ts'
 import type { OwnNode } from './own-node.ts'
 import { confirmChange, reviewChange } from './review.ts'
 import { requireOwnKey } from './signatures.ts'
@@ -28,6 +29,7 @@ export async function approveChange(
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready", or "submit" once the others have signed`,
     )
+  await requireNoDeniedName(file, own)
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)

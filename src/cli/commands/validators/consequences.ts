@@ -1,13 +1,15 @@
 // What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
 // messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { indispensable, powerChangeOf, setThresholdsOf } from '../../../membership/difference.ts'
+import { incomingOf, indispensable, powerChangeOf, setThresholdsOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import { nameText } from '../../../membership/names.ts'
 import { rotationsOf } from '../../../membership/succession.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
+import { Failure } from '../../errors.ts'
+import { formatText, shellWord } from '../../format.ts'
 import { optionalDetails } from '../../node-routes.ts'
 import { incomingGuardWarnings } from './incoming-guards.ts'
 import type { OwnNode } from './own-node.ts'
@@ -55,6 +57,23 @@ export async function keptLists(
   const mayHaveLists =
     status.attests === true || nodes.some((node) => node !== status && node.validator !== null)
   return mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
+}
+
+/** @throws Failure if the request gives new keys to a name that the signer's node denies. */
+export async function requireNoDeniedName(
+  { request }: RequestFile,
+  { set, address }: OwnNode,
+): Promise<void> {
+  const incoming = incomingOf(set, request).map(({ validator }) => validator.name)
+  if (incoming.length === 0) return
+  const { deniedCompanies = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const company = deniedCompanies.find(({ name }) => name !== '' && incoming.includes(name))
+  if (company !== undefined)
+    throw new Failure(
+      formatText(
+        `not signed, because this node denies the name ${nameText(company.name)}, and so would deny its new keys. To replace a stolen key, run "diseq access deny ${company.keys.join(' ')}" and then "diseq access allow ${shellWord(company.name)}", on every node`,
+      ),
+    )
 }
 
 /** A signature cannot be taken back, so an operator must know that it would undo a denial. */
