@@ -16,6 +16,9 @@ export class Accounts {
   observer: { onUse(use: TokenUse): void; onRefusal(use: TokenUse): void } | undefined
   /** What the chain says of an owner. The network sets it, and calls `recheck` when an answer changes. */
   stateOfOwner: (owner: Owner) => OwnerState = (owner) => (owner === 'self' ? 'self' : 'unknown')
+  /** Token hashes and peer ids from a restored backup, which are refused until the operator confirms them. Call `recheck` after
+   *  a change. */
+  held: ReadonlySet<string> = new Set()
   readonly anonymousClients: Account
   readonly anonymousPeers: Account
   readonly #options: AccountOptions
@@ -94,11 +97,16 @@ export class Accounts {
   ofToken(hash: string | undefined): Account | undefined {
     return hash === undefined || this.#file === undefined
       ? this.anonymousClients
-      : this.#ifAdmitted(this.#byToken.get(hash))
+      : this.#ifAdmitted(this.held.has(hash) ? undefined : this.#byToken.get(hash))
   }
 
   ofPeer(peer: PeerId): Account | undefined {
-    return this.#ifAdmitted(this.#byPeer.get(peer))
+    return this.held.has(peer) ? undefined : this.#ifAdmitted(this.#byPeer.get(peer))
+  }
+
+  /** Whether the token is an account's, and awaits the operator's confirmation. */
+  isHeldToken(hash: string | undefined): boolean {
+    return hash !== undefined && this.held.has(hash) && this.#byToken.has(hash)
   }
 
   /** Undefined unless the token belongs to an account with an owner. */

@@ -1,7 +1,7 @@
 // The sender of a request. Its rights are looked up at every check, so that a change of the accounts also reaches
 // requests that are in progress.
 import type { Account, Denial } from './account.ts'
-import type { OwnerState } from './owners.ts'
+import { admitsEntry, type OwnerState } from './owners.ts'
 import { covers, grants, type Need } from './terms.ts'
 
 /** A request with a token. */
@@ -19,6 +19,7 @@ interface Directory {
   readonly homeTokenHash: string | undefined
   ofToken(hash: string | undefined): Account | undefined
   ownerStateOfToken(hash: string | undefined): OwnerState | undefined
+  isHeldToken(hash: string | undefined): boolean
   onChange(listener: () => void): () => void
 }
 
@@ -76,6 +77,11 @@ export class Caller {
       return {
         code: 'not-ready',
         reason: "This node has yet to confirm that the token's owner is a validator.",
+      }
+    if (this.#accounts.isHeldToken(this.#tokenHash) && admitsEntry(owner))
+      return {
+        code: 'not-ready',
+        reason: 'This node was restored, and its operator has yet to confirm this token.',
       }
     const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
     ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1

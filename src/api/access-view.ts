@@ -68,6 +68,8 @@ export interface AccessView {
   /** The validators that are denied by name, each with all the keys that it has had. */
   readonly deniedCompanies: readonly { readonly name: string; readonly keys: readonly PeerId[] }[]
   readonly unowned: readonly UnownedView[]
+  /** The entries from a restored backup that the node refuses until the operator confirms them. */
+  readonly restored: readonly Pick<UnownedView, 'kind' | 'id'>[]
   readonly requests: readonly OpenRequestView[]
   /** False while the node has blocks that it has not searched for requests yet. */
   readonly hasAllRequests: boolean

@@ -1,10 +1,11 @@
 // What `diseq access` and `diseq accounts` share: the option `--of`, and the record of confirmed entries.
 import { Option } from 'commander'
 import type { Owner } from '../accounts/index.ts'
+import { heldAccessText, readHeldAccess } from '../home/held-access.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIds } from '../home/option-types.ts'
 import { suggestion } from '../util/spelling.ts'
-import { plainValue } from '../home/text.ts'
+import { isThere, plainValue } from '../home/text.ts'
 import { ConfirmedEntries, type Entry } from '../node/accounts/confirmed-entries.ts'
 import { nameText } from '../membership/names.ts'
 import type { AccessView, OwnerView } from '../node/api/access-view.ts'
@@ -77,6 +78,17 @@ export function recordConfirmed(home: string, entries: readonly Entry[], setNumb
   if (setNumber === 0 || entries.length === 0) return
   const path = homePaths(home).confirmed
   rewrite(path, new ConfirmedEntries(path).textWith(entries, setNumber))
+}
+
+/** Lets the node admit these entries of a restored backup, or all of them. */
+export function releaseHeld(home: string, entries: readonly Entry[] | 'all'): void {
+  const path = homePaths(home).heldAccess
+  if (!isThere(path)) return
+  const stays = (key: string) => entries !== 'all' && entries.every(({ kind, id }) => key !== `${kind} ${id}`)
+  rewrite(
+    path,
+    heldAccessText(Object.fromEntries(Object.entries(readHeldAccess(path)).filter(([key]) => stays(key)))),
+  )
 }
 
 /** A node recognizes some successors only by the owner of their entry or account. @throws UsageError if removing the entry of

@@ -168,7 +168,8 @@ test("a company's entries follow its keys and end with it", async (t) => {
       (await run(ben, `restore ${operators.path('nightly')}`)).out,
       /listed +of node2\n.*dans +of node2\n.*guest +no owner/,
     )
-    await shows(ben, 'access', /allowlist, of node2/)
+    await shows(ben, 'access', /allowlist, of node2.*^account dans +restored from a backup/ms)
+    await run(ben, 'access confirm')
     await ben.start()
     await shows(ben, 'access', /^- +none +none +allowlist, of node2 \(unconfirmed\)/m)
     assert.equal(await tokenStatus(), 503)

@@ -357,6 +357,7 @@ export class FakeNode implements ApiPorts {
     const lists = {
       validators: [],
       unowned: [],
+      restored: [],
       requests: [],
       hasAllRequests: true,
       successors: [],

@@ -28,6 +28,9 @@ export const accessSchema = objectOf<AccessView>({
       description: 'Listed peers and accounts without an owner.',
     },
   ),
+  restored: listOf(objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text }), {
+    description: 'Entries from a restored backup, which are refused until they are confirmed.',
+  }),
   requests: listOf(
     objectOf({
       id: nullable(text),

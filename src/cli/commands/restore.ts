@@ -49,8 +49,7 @@ export function* notesOn(
   const program = isSignerHome(home) ? 'signer' : 'node'
   if (contents.source === undefined)
     yield `The node will trust this backup's chain. Compare the genesis hash, ${contents.genesis}, and a recent block's id with another operator's.`
-  else
-    yield `Make sure that the original ${program} can never start again. Revoke again any token or peer that you have revoked since the backup.`
+  else yield `Make sure that the original ${program} can never start again.`
   if (isRecovering)
     yield `A validator resumes signing once its peers have reported its previous signatures. Start the ${program}, and check with "diseq status".`
 }

@@ -25,10 +25,11 @@ import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
 import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
-import { accountsPathOf, loadConfig } from '../config.ts'
+import { accountsPathOf, loadConfig, readConfigFile } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
 import { markUpgraded } from '../access-checks.ts'
 import { keepGuards } from '../guards.ts'
+import { heldAccessOf, heldAccessText, readHeldAccess } from '../held-access.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { retiredHomes } from '../key-rotation.ts'
@@ -123,6 +124,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     unmark = undefined
     await updateContacts(restoring)
     if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
+    if (!isUpdate) holdAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     withRightsFor(home, markUpgraded)
     const hasNewKeys = !hasKeys(home)
@@ -223,6 +225,26 @@ async function recover(
   }
 }
 
+/** Records the tokens and peers that the restore is about to bring back. A file that the node has kept brings back nothing, but
+ *  the accounts file that a service names may have come from the same snapshot. */
+function holdAccess(restoring: Restoring): void {
+  const { directory, home, contents, accountsFile } = restoring
+  const [from, to] = [homePaths(directory), homePaths(home)]
+  const hasKeptConfig = exists(to.config)
+  const hasKeptAccounts = () =>
+    !accountsFile &&
+    exists(accountsPathOf(home, loadConfig({ home: hasKeptConfig ? home : directory, env: {} })))
+  const revivesConfig = 'config.yaml' in contents.files && !hasKeptConfig
+  const { allowlist = [] } = revivesConfig ? readConfigFile(readTextFile(from.config), from.config) : {}
+  const revivesAccounts = 'accounts.yaml' in contents.files && !quietly(hasKeptAccounts)
+  const accounts = revivesAccounts ? readAccountsFile(readTextFile(from.accounts), from.accounts) : undefined
+  const held = heldAccessOf(accounts, allowlist)
+  if (Object.keys(held).length === 0) return
+  withRightsFor(to.heldAccess, (own) =>
+    replaceFileSync(own, heldAccessText({ ...readHeldAccess(own), ...held })),
+  )
+}
+
 /** @returns the files that were kept although the backup's differ. */
 async function restoreFiles(restoring: Restoring): Promise<string[]> {
   const { directory, home, accountsFile, contents, owner } = restoring
@@ -317,7 +339,7 @@ function giveHome({ home, owner }: Restoring): void {
   )
   const own = [
     ...retired,
-    ...[...fileNames, 'keys/retired', 'keys', 'upgraded'].map((name) => join(home, name)),
+    ...[...fileNames, 'keys/retired', 'keys', 'upgraded', 'held-access.json'].map((name) => join(home, name)),
   ]
   const paths =
     currentRestriction() === undefined

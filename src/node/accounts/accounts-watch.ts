@@ -19,6 +19,7 @@ import {
 import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, reloadSettings, sourceOf } from '../../home/config.ts'
 import { recordAccounts, recordGuards } from '../../home/guards.ts'
+import { heldCredentials } from '../../home/held-access.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
 import { requestsNamespace } from '../../membership/board.ts'
 import type { Network } from '../../network/index.ts'
@@ -47,6 +48,12 @@ export class AccountsWatch {
     const { paths, config, settings, parts, log } = home
     const path = accountsPathOf(home.home, config)
     parts.add(() => this.tokenWritten.then(() => rm(paths.token, { force: true })))
+    const loadHeld = () => {
+      accounts.held = heldCredentials(paths.heldAccess)
+      accounts.recheck()
+    }
+    parts.add(new FileWatch(paths.heldAccess, loadHeld).start())
+    loadHeld()
     // Read again: the node may have had the file since this process read its settings.
     if (!isThere(path) && awaitsAccounts(reloadSettings(home.home, settings.layers))) {
       replaceFileSync(path, newAccountsText)

@@ -9,6 +9,7 @@ import { accountsPathOf, loadSettings } from '../../home/config.ts'
 import { readDenials } from '../../home/denials-file.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
 import { permissioningOf } from '../../home/guard-rules.ts'
+import { heldCredentials } from '../../home/held-access.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { peerIdOfHome } from '../../home/keys.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
@@ -48,6 +49,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const settings = loadSettings({ home, env: {} })
   const { config } = settings
   const accounts = new Accounts()
+  accounts.held = heldCredentials(paths.heldAccess)
   const path = accountsPathOf(home, config)
   // Without a required file, the node admits nobody: it creates an empty one, or does not start.
   const text = isThere(path)

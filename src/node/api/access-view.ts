@@ -17,7 +17,7 @@ import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
 import type { IncomingValidators } from '../accounts/incoming-validators.ts'
 import type { LastSeen } from '../accounts/last-seen.ts'
 import { shownHashLength, type TokenLog } from '../accounts/token-log.ts'
-import { unownedEntries } from '../health/unowned.ts'
+import { restoredEntries, unownedEntries } from '../health/unowned.ts'
 
 export type {
   AccessView,
@@ -63,6 +63,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     successors: successorsOf(sources),
     deniedCompanies: network.access.deniedCompanies,
     unowned: unownedEntries(sources),
+    restored: restoredEntries(sources),
     requests,
     hasAllRequests,
     peers: [...peers].map((peer) => ({
@@ -167,7 +168,7 @@ function accountsWithTokens(sources: Sources): AccessView['accounts'] {
     if (name === homeAccount || tokens.length === 0) return []
     const { reads, writes } = rightsOf(terms)
     const owner = ownerView(terms.owner, sources)
-    const isAdmitted = admitsEntry(owner?.state)
+    const isAdmitted = admitsEntry(owner?.state) && !tokens.every((hash) => accounts.held.has(hash))
     return {
       name,
       ...(isAdmitted ? { reads: [...new Set([...reads, ...ofAnybody])], writes } : nothing),

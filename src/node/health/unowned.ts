@@ -5,13 +5,13 @@ import type { UnownedView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
-import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
+import type { ConfirmedEntries, Entry } from '../accounts/confirmed-entries.ts'
 import { namesOf, shortList } from './permissions-view.ts'
 
 interface Sources {
   readonly network: Pick<Network, 'peerId' | 'access' | 'guards'>
   readonly sets: Pick<ValidatorSets, 'succession' | 'validatorPeers' | 'newest'>
-  readonly accounts: Pick<Accounts, 'file'>
+  readonly accounts: Pick<Accounts, 'file' | 'held'>
   readonly confirmed: Pick<ConfirmedEntries, 'setNumberOf'>
 }
 
@@ -46,10 +46,36 @@ export function unownedEntries({ network, sets, accounts, confirmed }: Sources):
   }))
 }
 
+/** The entries that have a token or a peer from a restored backup, which the node refuses until they are confirmed. */
+export function restoredEntries({
+  network,
+  accounts: { file, held },
+}: Pick<Sources, 'network' | 'accounts'>): Entry[] {
+  if (held.size === 0) return []
+  const peers = network.access.lists.allowlist
+    .map((entry) => splitEntry(entry).peer)
+    .filter((peer) => held.has(peer))
+  const named = Object.entries(file?.accounts ?? {}).filter(([, { tokens = [], peers = [] }]) =>
+    [...tokens, ...peers].some((credential) => held.has(credential)),
+  )
+  return [
+    ...peers.map((id) => ({ kind: 'peer', id }) as const),
+    ...named.map(([id]) => ({ kind: 'account', id }) as const),
+  ]
+}
+
 /** Warns of unconfirmed entries. The warning raises an alarm only on a closed node: on one that is merely permissioned,
  *  accounts may have nothing to do with the validators. */
 export function unownedWarnings(sources: Sources): WarningView[] {
   const { network, sets } = sources
+  const restored = restoredEntries(sources).map(({ kind, id }) => `${kind} ${id}`)
+  if (restored.length > 0)
+    return [
+      {
+        code: 'access-unconfirmed',
+        reason: `this node was restored, and refuses these entries until they are confirmed: ${shortList(restored)}`,
+      },
+    ]
   if (!network.guards.isPermissioned || sets.newest.set.number === 0) return []
   const entries = unownedEntries(sources)
   const open = entries.filter(({ isConfirmed }) => !isConfirmed)

@@ -1,10 +1,11 @@
 // A backup that release 0.7.0 wrote restores whole. It is of a running sole validator with the launch page's settings, and
 // the same build made the proofs. One message is large enough for a value file.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { checkHome } from '../../../src/check/check.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
 import { succeeds } from '../../support/backups.ts'
 import { commandFile } from '../../support/command.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -30,7 +31,14 @@ test('a backup of release 0.7.0 restores a closed node with its keys, token, blo
     if (!reply.ok) throw new Error(`${path}: ${await reply.text()}`)
     return reply.json()
   }
-  const status = await waitFor('the node has started', () => get('/v1/status'))
+  await waitFor('the node has started', () => existsSync(homePaths(home).processId))
+  await assert.rejects(
+    get('/v1/status'),
+    /"status":503.*yet to confirm this token|yet to confirm this token.*"status":503/,
+  )
+  assert.match(await succeeds('status', '--home', home), /^DiseqAccessUnconfirmed: this node was restored/m)
+  await succeeds('access', 'confirm', '--home', home)
+  const status = await get('/v1/status')
   assert.deepEqual([status.peerId, status.finalHeight], [peerId, height])
   assert.match(status.signing.reason, /^not signing/)
   assert.equal(Object.keys(proofs).length, 3)

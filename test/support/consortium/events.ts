@@ -172,7 +172,7 @@ async function restore(consortium: Consortium, dan: string): Promise<void> {
   const steps = consortium.stepsOf('A lost server', { dan }).slice(0, -1)
   await consortium.take(steps.splice(0, indexOf(steps, 'service install')))
   const { denylist = [] } = parse(server.read('var/lib/diseq/config.yaml'))
-  const missing = consortium.outside.peerIds.filter((id) => !denylist.includes(id))
+  const missing = consortium.outside.peerIds.filter((id) => !denylist.join().includes(id))
   if (missing.length > 0) await server.type(`diseq access deny ${missing.join(' ')} --home /var/lib/diseq`)
   await consortium.take(steps)
 }

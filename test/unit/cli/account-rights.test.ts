@@ -14,6 +14,7 @@ import { type TestContext, test } from 'node:test'
 import { markUpgraded } from '../../../src/home/access-checks.ts'
 import { recordAccounts } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
+import { publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { storedAccess } from '../../../src/node/accounts/stored-access.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
@@ -124,4 +125,32 @@ test('the process id that a killed node has left does not make a command fail', 
   writeFileSync(paths.address, 'http://127.0.0.1:0\n')
   await run('add acme')
   assert.ok(existsSync(paths.accounts))
+})
+
+test("a restore admits none of the backup's tokens and listed peers until they are confirmed", async (t) => {
+  const { home, run } = aHome(t)
+  const [listed, customer] = [0, 1].map(() => publicKeysOf(randomKeys()).peerId)
+  await run('add acme')
+  await run(`add bolt --peer ${customer}`)
+  await succeeds('access', 'allow', `${listed}`, '--home', home)
+  const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+  await succeeds('backup', backup, '--home', home)
+  assert.match(
+    await succeeds('restore', backup, '--home', restored),
+    /until you then run "diseq access confirm"/,
+  )
+  const state = async () => {
+    const view = await storedAccess(restored)
+    const admitted = view.peers.filter(({ reads }) => reads.length > 0).map(({ peerId }) => peerId)
+    return { held: view.restored.map(({ id }) => id), admitted }
+  }
+  assert.deepEqual(await state(), { held: [listed, 'acme', 'bolt'], admitted: [] })
+  await succeeds('accounts', 'add', 'later', '--home', restored)
+  await succeeds('access', 'confirm', 'bolt', '--home', restored)
+  assert.deepEqual(await state(), { held: [listed, 'acme'], admitted: [customer] })
+  await succeeds('access', 'confirm', '--home', restored)
+  assert.deepEqual(await state(), { held: [], admitted: [listed, customer] })
+
+  await succeeds('restore', backup, '--home', home)
+  assert.deepEqual((await storedAccess(home)).restored, [], 'a home that has kept its files revives nothing')
 })

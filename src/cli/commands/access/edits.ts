@@ -11,7 +11,7 @@ import { until } from '../../file-edits.ts'
 import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
 import { isNodeRunning } from '../../node-liveness.ts'
-import { recordConfirmed, requireNoSuccessor, resolveOwner } from '../../owners.ts'
+import { recordConfirmed, releaseHeld, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
 import { markCovered, uncoverKeys } from './covered-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
@@ -116,7 +116,12 @@ export async function change(
     )
   const intent = { owner, isStopped: running === undefined }
   const wasListed = await writeLists(home, peers, edit, intent, view)
-  const isDone = (each: AccessView) => isApplied(each, peers, edit, owner)
+  const confirmed =
+    edit === edits.allow ? peers.map(({ peerId }) => ({ kind: 'peer', id: peerId }) as const) : []
+  if (confirmed.length > 0) releaseHeld(home, confirmed)
+  const isDone = (each: AccessView) =>
+    isApplied(each, peers, edit, owner) &&
+    !each.restored.some(({ id }) => confirmed.some((entry) => entry.id === id))
   const applied = running && (await appliedView(options, isDone).catch(unlessSilent))
   const done = peers.filter(
     ({ peerId, reasons }) => edit !== edits.remove || wasListed.has(peerId) || reasons.includes('allowlist'),
@@ -219,7 +224,7 @@ async function writeLists(
         denylist = [...denylist, peer.peerId + (peer.isCompany ? companySuffix : '')]
     }
     if (edit === edits.allow) {
-      denylist = released(denylist, peers, view)
+      denylist = withoutDenials(denylist, peers, view)
       uncoverKeys(home, peers, view)
     }
     for (const entry of before.allowlist) wasListed.add(splitEntry(entry).peer)
@@ -243,7 +248,7 @@ function withListed(
 
 /** A name lifts its company's denial, but none by id, because such a key may be stolen. An id releases only that key, so the
  *  other keys of its company stay denied, by id. */
-function released(
+function withoutDenials(
   denylist: readonly string[],
   peers: readonly Peer[],
   view: AccessView | undefined,

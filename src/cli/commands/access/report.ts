@@ -38,10 +38,12 @@ export function accessReport(view: AccessView): string {
       isConfirmed ? 'no owner' : 'no owner, unconfirmed since a validator left',
     ],
   )
+  const restored = view.restored.map(({ kind, id }) => [`${kind} ${id}`, 'restored from a backup'])
   const columns = ['reads', 'writes', 'why', 'last seen', 'from']
   const tables: Row[][] = [
     [['peer', ...columns, 'id'], ...peers, ['(any other)', ...rightsOf(view.anonymousPeers)]],
     [['account', ...columns], ...accounts, ['(no token)', ...rightsOf(view.anonymousClients)]],
+    ...(restored.length === 0 ? [] : [[['refused until confirmed', 'why'], ...restored]]),
     ...(unowned.length === 0 ? [] : [[['outlasts any removal', 'why'], ...unowned]]),
     ...(refused.length === 0 ? [] : [[['refused', 'last seen', 'from'], ...refused]]),
   ]

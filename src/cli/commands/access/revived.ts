@@ -47,9 +47,12 @@ export async function revivedAccess(home: string): Promise<Revived> {
     ),
   ]
   const lines = [
-    'Besides the validators, its node will admit these, even if you have revoked them since the backup:',
+    'Besides the validators, its settings admit these, even if you have revoked them since the backup:',
     table(rows.map((row) => row.map(formatText))),
-    `Correct them before the node starts, with "diseq access" and "diseq accounts" (--home ${shellWord(home)}). An entry of a validator that has left needs nothing.`,
+    `Correct them with "diseq access" and "diseq accounts" (--home ${shellWord(home)}). An entry of a validator that has left needs nothing.`,
+    ...(view.restored.length === 0
+      ? []
+      : ['The node refuses the restored accounts and allowlist until you then run "diseq access confirm".']),
   ]
   return { revived: { peers, accounts }, lines: rows.length === 0 ? [] : lines }
 }

@@ -37,7 +37,11 @@ function aNode(policy = {}) {
 test('the denylist outranks the validator set, every list and an account, also on an open node', () => {
   for (const isPermissioned of [true, false]) {
     const lists = { allowlist: [a], privatePeerIds: [a], persistentPeers: [`/ip4/192.0.2.1/tcp/1/p2p/${a}`] }
-    const { access } = aNode({ isPermissioned, ...lists, accounts: { peers: new Map([[a, {}]]) } })
+    const { access } = aNode({
+      isPermissioned,
+      ...lists,
+      accounts: { peers: new Map([[a, {}]]), held: new Set() },
+    })
     const rights = () => [access.allows(a), access.isKnown(a), access.named.has(a), !access.withholdsFrom(a)]
     assert.deepEqual(access.update([a], [a, b]), [a, b])
     assert.deepEqual(access.update(), [])

@@ -130,7 +130,7 @@ test('a node admits an unknown peer that it has found only while it is in doubt,
 })
 
 test('listed peers and those with an account need no confirmation', () => {
-  const policy = { allowlist: [anna], accounts: { peers: new Map([[dan, {}]]) } }
+  const policy = { allowlist: [anna], accounts: { peers: new Map([[dan, {}]]), held: new Set() } }
   assert.deepEqual(aNode({ policy }).served(), [anna, dan])
 })
 
@@ -189,6 +189,7 @@ test("an unconfirmed validator's batch is refused on every channel, also through
     const accounts = {
       file: {},
       peers: new Map([[holder, readOnly]]),
+      held: new Set(),
       ofPeer: (peer: string) => (peer === holder ? readOnly : undefined),
       anonymousPeers: readOnly,
       onChange() {},

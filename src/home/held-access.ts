@@ -1,0 +1,38 @@
+// The tokens and peers that a restore has brought back. The operator may have revoked any of them since the backup, so the node
+// refuses them until `diseq access confirm`. Tokens that are issued after the restore are not among them.
+import { type AccountsFile, splitEntry } from '../accounts/index.ts'
+import { isJson } from '../util/json.ts'
+import { HomeError } from './home-error.ts'
+import { isThere, readTextFile } from './text.ts'
+
+/** Token hashes and peer ids, by their entry: `account NAME` or `peer ID`. */
+export type HeldAccess = Readonly<Record<string, readonly string[]>>
+
+export function heldAccessOf(file: AccountsFile | undefined, allowlist: readonly string[]): HeldAccess {
+  const accounts = Object.entries(file?.accounts ?? {}).map(([name, { tokens = [], peers = [] }]) => [
+    `account ${name}`,
+    [...tokens, ...peers],
+  ])
+  const peers = allowlist.map(splitEntry).map(({ peer }) => [`peer ${peer}`, [peer]])
+  return Object.fromEntries([...accounts, ...peers])
+}
+
+/** @throws HomeError if the file is damaged, which must not admit what it held. */
+export function readHeldAccess(path: string): HeldAccess {
+  const text = isThere(path) ? readTextFile(path) : '{}'
+  const held: unknown = isJson(text) ? JSON.parse(text) : undefined
+  if (typeof held === 'object' && held !== null && Object.values(held).every(Array.isArray))
+    return held as HeldAccess
+  throw new HomeError(
+    'wrong-file',
+    `${path}: damaged; check the accounts and the allowlist, and then delete it`,
+  )
+}
+
+export function heldCredentials(path: string): ReadonlySet<string> {
+  return new Set(Object.values(readHeldAccess(path)).flat())
+}
+
+export function heldAccessText(held: HeldAccess): string {
+  return `${JSON.stringify(held, null, 2)}\n`
+}
