@@ -33,7 +33,9 @@ export function peersOf(word: string, view: AccessView | undefined, takesAllOfNa
     isCompany: isRegistered(peer) && (takesAllOfName || isDeniedName),
   }))
   if (named.length === 0) throw new UsageError(`${word}: not a peer id, nor a peer's name in "diseq access"`)
-  if (named.length === 1 || takesAllOfName || isDeniedName) return named
+  if (named.length === 1 || takesAllOfName) return named
+  // Allowing a company must not put its standby on the allowlist.
+  if (isDeniedName) return named.filter(({ isCompany }) => isCompany)
   const choices = named.map(({ peerId, reasons }) => `${peerId} (${reasons.join(', ')})`)
   throw new UsageError(`${word} has several peer ids; pass those that you mean: ${choices.join(', ')}`)
 }
