@@ -227,6 +227,7 @@ class AsyncClient:
         first: int | Literal['latest'] = 1,
         since: date | int | None = None,
         last: int | Literal['latest'] | None = None,
+        until: date | int | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> AsyncGenerator[Item, None]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
@@ -235,12 +236,13 @@ class AsyncClient:
         matches any rest.
 
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
-        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
-        until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or before the time
+        `until`, an end that a later block must prove already; or else waits for more until `close`.
+        `senders` is the path of a list of senders, reread for each page; the messages of all others are `Skipped`.
 
         After a timeout, an interruption or an error, the next call continues with the same item.
         """
-        reading = self._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
+        reading = self._reading(subject_of(namespace, namespaces), cursor, first, since, last, until, senders)
 
         async def read(count: int) -> list[Item]:
             while (items := reading.items_after(count)) is None:
@@ -257,6 +259,8 @@ class AsyncClient:
             raise ValueError(f'path: expected a route that starts with /v1/, got {path!r}')
         require_timeout(timeout)
         given = {name: value for name, value in (params or {}).items() if value is not None}
+        if given.get('namespace') in ([], ()):
+            raise ValueError('namespace: expected at least one name; omit it to select everything')
         query = {name: str(value).lower() if isinstance(value, bool) else value for name, value in given.items()}
         ask = partial(self._failover.call, request=Request(path.removeprefix('/v1/'), query))
         return await self._session().calls.run(self._failover.run(ask), timeout)
@@ -284,10 +288,11 @@ class AsyncClient:
         first: int | Literal['latest'],
         since: date | int | None,
         last: int | Literal['latest'] | None,
+        until: date | int | None,
         senders: str | os.PathLike[str] | None,
     ) -> Reading:
         trust = self._require_proofs('consume').trust
-        return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, senders)
+        return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, until, senders)
 
     async def _next_page(self, reading: Reading) -> None:
         await reading.next_page(self._session().calls)

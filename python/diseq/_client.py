@@ -190,6 +190,7 @@ class Client:
         first: int | Literal['latest'] = 1,
         since: date | int | None = None,
         last: int | Literal['latest'] | None = None,
+        until: date | int | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> Generator[Item, None, None]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
@@ -198,12 +199,13 @@ class Client:
         matches any rest.
 
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
-        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
-        until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or before the time
+        `until`, an end that a later block must prove already; or else waits for more until `close`.
+        `senders` is the path of a list of senders, reread for each page; the messages of all others are `Skipped`.
 
         After a timeout, an interruption or an error, the next call continues with the same item.
         """
-        reading = self._core._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
+        reading = self._core._reading(subject_of(namespace, namespaces), cursor, first, since, last, until, senders)
 
         def read(count: int) -> list[Item]:
             reading.thread = threading.get_ident()

@@ -14,6 +14,7 @@ from ._messages import Message, Position, encode, require_message
 from ._proofs import SIGNED_LIFE_BLOCKS, Proofs
 from ._verifier.refusals import Refused
 from ._verifier.senders import verify_sender
+from ._verifier.subjects import escape_name
 
 Items = AsyncGenerator[Item, None]
 
@@ -136,7 +137,7 @@ def _signed_of(proofs: Proofs, message: Message) -> _Signed:
         verify_sender(proofs.trust._genesis, encode(message), expires_at)
     except Refused:
         raise ValueError('message: it is not signed, has changed since, or was signed for another network') from None
-    return _Signed(expires_at, namespace, message.id)
+    return _Signed(expires_at, escape_name(namespace), message.id)
 
 
 async def _look_up(proofs: Proofs, ids: list[str]) -> dict[str, Position]:

@@ -169,7 +169,6 @@ _CLASS_OF_REASON: dict[str, type[Error]] = {
     'bad-reply': UnavailableError,
     'denied': DeniedError,
     'pruned': RefusedError,
-    'too-old': RefusedError,
 }
 
 

@@ -17,12 +17,11 @@ from ._items import Cursor, Item, item_of
 from ._messages import require_namespace
 from ._node import Node
 from ._tasks import Calls
-from ._verifier.consumer import Consumer, time_of
+from ._verifier.consumer import Consumer, time_of, until_of
 from ._verifier.failover import once_a_minute
-from ._verifier.files import read_file
 from ._verifier.refusals import Refused
-from ._verifier.senders import read_senders
-from ._verifier.subjects import subject_of as canonical_subject
+from ._verifier.senders import senders_in
+from ._verifier.subjects import subject_of as parse_subject
 from ._verifier.tasks import stop
 from ._verify import Trust
 
@@ -33,12 +32,12 @@ _UNATTENDED_SECONDS = 5
 
 def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str | list[str]:
     """A namespace, or a selection in its canonical form."""
-    if namespaces is None:
-        require_namespace(namespace)
-    elif isinstance(namespaces, str | bytes):
+    if isinstance(namespaces, str | bytes):
         raise TypeError(f'namespaces: expected a list of names, got {type(namespaces).__name__}')
     with reading_arguments():
-        subject: str | list[str] = canonical_subject(namespace, None if namespaces is None else list(namespaces))
+        subject: str | list[str] = parse_subject(namespace, None if namespaces is None else list(namespaces))
+    if namespaces is None:
+        require_namespace(subject)
     return subject
 
 
@@ -74,25 +73,26 @@ class Reading:
         first: int | Literal['latest'],
         since: date | int | None,
         last: int | Literal['latest'] | None,
+        until: date | int | None,
         senders: str | os.PathLike[str] | None,
     ) -> None:
         is_first_valid = first == 'latest' or (isinstance(first, int) and first >= 0)
         if not is_first_valid or not (last in (None, 'latest') or (isinstance(last, int) and last >= 0)):
             raise ValueError("first and last: expected block heights, or 'latest'")
-        since = time_of(since or 0)
+        since, until = time_of(since or 0), until_of(until, since, last)
         if not isinstance(cursor, dict | None):
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
-            listed = None if senders is None else read_file(os.fspath(senders), read_senders)
+            listed = None if senders is None else senders_in(os.fspath(senders))
         # The consumer starts later, and the caller may change its dict meanwhile.
         arguments = copy.deepcopy(cursor), first, math.inf if last is None else last, listed, trust._checkpoint
         warn = once_a_minute(_warn)
-        self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
+        self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since, until)
         self._consumer: Any = None
         self._request: asyncio.Task[None] | None = None
         self._expiry: asyncio.TimerHandle | None = None
         self._contact = wanted_contact.get()
-        self._is_endless, self._closes, self._closes_before = last is None, closes, 0
+        self._is_endless, self._closes, self._closes_before = last is None and until is None, closes, 0
         self.thread: int | None = None
         """The one that reads, for the blocking client."""
 
@@ -101,7 +101,11 @@ class Reading:
         the item's signature."""
         if self._consumer is None:
             return None
-        items = [] if self._is_stopped() else self._consumer.items_after(count)
+        if self._is_stopped():
+            return []
+        # Only an edit of the list of senders can be refused here.
+        with reading_arguments():
+            items = self._consumer.items_after(count)
         return items and [item_of(each) for each in items]
 
     async def next_page(self, calls: Calls) -> None:

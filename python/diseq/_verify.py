@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ._errors import checking, reading_arguments
+from ._verifier.files import decode_text
 from ._verifier.files import text_of as text_of_file
 from ._verifier.proofs import verify
 from ._verifier.refusals import naming
@@ -21,7 +22,7 @@ def text_of(source: Json) -> str:
     if isinstance(source, Mapping):
         return json.dumps(dict(source))
     if isinstance(source, bytes):
-        return source.decode(json.detect_encoding(source), errors='replace')
+        return decode_text(source)
     if isinstance(source, str) and source.lstrip('\ufeff \t\r\n').startswith('{'):
         return source
     return str(text_of_file(os.fspath(source)))

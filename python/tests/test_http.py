@@ -210,9 +210,6 @@ class Http(unittest.TestCase):
         for fields in {'reasonCode': 'no-such-route'}, {'detail': 'There is no such route'}:
             url = self.serve(lambda _, fields=fields: (404, {}, {'type': 'urn:diseq:problem:not-found', **fields}))
             self.assertRaisesRegex(diseq.UnavailableError, 'has no route', Client(url).get, '/v1/status')
-            items = Client(url, trust=Trust(VECTORS['genesis'])).consume(namespaces=['a*'])
-            with self.assertLogs('diseq'), self.assertRaisesRegex(diseq.RefusedError, 'too old'):
-                next(items)
 
     def test_an_error_that_is_rebuilt_from_its_text_calls_no_message_withdrawn(self) -> None:
         with self.assertRaises(diseq.RefusedError) as caught:

@@ -78,3 +78,11 @@ function printableText(data: Uint8Array): string | undefined {
     return undefined
   }
 }
+
+/** JSON for a file that is passed on. It is ASCII, because consoles and mail programs recode other characters. */
+export function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replace(
+    /[\u007f-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}

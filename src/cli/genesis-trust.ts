@@ -1,6 +1,13 @@
 // Loads the user's trust root: the genesis file and any later validator set changes.
 import { readSentFile } from '../home/sent-json.ts'
-import { type Trust, trustCheckpoint, trustGenesis, verifySets } from '../proofs/index.ts'
+import {
+  checkpointType,
+  type Trust,
+  trustCheckpoint,
+  trustGenesis,
+  type Verdict,
+  verifySets,
+} from '../proofs/index.ts'
 import { refusalMessages } from '../proofs/refusal-messages.ts'
 import { Failure, UsageError } from './errors.ts'
 
@@ -11,23 +18,30 @@ export function readTrust(path: string): Trust {
   return trust.value
 }
 
-/** Adds the validator sets in these files. A checkpoint is trusted as is; other changes must be proven by the sets
- *  already known. @throws Failure if a file does not verify. */
+/** The genesis file, and the checkpoint in the file that the user has named as one. @throws UsageError, Failure */
+export function readCheckpointTrust(genesis: string, checkpoint: string | undefined): Trust {
+  const trust = readTrust(genesis)
+  if (checkpoint === undefined) return trust
+  return trustIn(checkpoint, trustCheckpoint({ trust, checkpoint: readSentFile(checkpoint, 'proof') }))
+}
+
+/** Adds the validator set changes in these files, each proven by the sets already known. @throws Failure */
 export function addSets(trust: Trust, paths: readonly string[]): Trust {
   let known = trust
   for (const path of paths) {
-    const text = readSentFile(path, 'proof')
-    const isCheckpoint = /"type"\s*:\s*"diseq\/1\/checkpoint"/.test(text)
-    // Otherwise a forger's "set chain" could replace the checkpoint that the user trusts.
-    if (isCheckpoint && known.checkpoint !== undefined)
-      throw new Failure(`${path}: this is a second checkpoint; pass only the one that you trust`)
-    const verdict = isCheckpoint
-      ? trustCheckpoint({ trust: known, checkpoint: text })
-      : verifySets({ trust: known, proof: text })
-    if (!verdict.ok) throw new Failure(`${path}: ${verdict.reason}: ${refusalMessages[verdict.reason]}`)
-    known = verdict.trust
+    const proof = readSentFile(path, 'proof')
+    if (proof.includes(checkpointType))
+      throw new Failure(
+        `${path}: this is a checkpoint, which proves nothing; pass it as --checkpoint only if you trust its source`,
+      )
+    known = trustIn(path, verifySets({ trust: known, proof }))
   }
   return known
+}
+
+function trustIn(path: string, verdict: Verdict<{ readonly trust: Trust }>): Trust {
+  if (verdict.ok) return verdict.trust
+  throw new Failure(`${path}: ${verdict.reason}: ${refusalMessages[verdict.reason]}`)
 }
 
 /** Long-range attack warning, for clients that start from genesis or have been offline across major validator set

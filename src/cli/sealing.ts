@@ -5,7 +5,7 @@ import { type Announcement, type SealedReaderOptions, findAnnouncement } from '.
 import { hashOf } from './command.ts'
 import { Failure, UsageError } from './errors.ts'
 import { formatText, plural } from './format.ts'
-import { addSets, readTrust } from './genesis-trust.ts'
+import { readCheckpointTrust } from './genesis-trust.ts'
 import { absenceHint } from './read-nodes.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -19,7 +19,7 @@ export function loadSealingTrust({
   // If the node supplied the validator set, it could substitute its own keys and decrypt the message.
   if (genesis === undefined)
     throw new UsageError('sealing requires --genesis, because the message is encrypted for its validators')
-  return { ...addSets(readTrust(genesis), checkpoint === undefined ? [] : [checkpoint]), ...nativeCrypto }
+  return { ...readCheckpointTrust(genesis, checkpoint), ...nativeCrypto }
 }
 
 /** Finds the announcement of `--seller`, and reports its terms. @throws Failure if there is none. */

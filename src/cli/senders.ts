@@ -10,6 +10,7 @@ import {
   verifyListedMessage,
   verifySignedMessage,
 } from '../client/index.ts'
+import { reloading } from '../client/connect/files.ts'
 import { decodeEnvelope, senderTrustOf } from '../home/senders.ts'
 import { readTextFile } from '../home/text.ts'
 import type { Hash, Message } from '../types/index.ts'
@@ -70,7 +71,11 @@ export function senderFields(
 
 /** @throws UsageError if the file is not a list of senders; also throws read errors. */
 export function readSenders(path: string): Senders {
-  const senders = parseSenders(readTextFile(path))
+  return sendersIn(path, readTextFile(path))
+}
+
+function sendersIn(path: string, text: string): Senders {
+  const senders = parseSenders(text)
   if (!senders.ok) throw new UsageError(`${path}: ${senders.reason}`)
   return senders.value
 }
@@ -109,16 +114,32 @@ const skipWords: Readonly<Record<SkipReason, string>> = {
 
 /** Selects the messages that `diseq follow` prints: all of them, or only those from listed senders. */
 export class SenderFilter {
-  readonly senders: Senders | undefined
+  /** Returns the list as its file has it now; undefined without one. */
+  readonly senders: (() => Senders) | undefined
+  #current: Senders | undefined
   readonly #skipped = new Map<string, number>()
 
-  constructor(senders: Senders | undefined) {
-    this.senders = senders
+  /** @throws as `readSenders` */
+  constructor(path: string | undefined) {
+    this.senders =
+      path === undefined
+        ? undefined
+        : reloading(
+            path,
+            () => readTextFile(path),
+            (text) => sendersIn(path, text),
+          )
+    this.reload()
+  }
+
+  /** Applies an edit of the list to the following calls of `show`. */
+  reload(): void {
+    this.#current = this.senders?.()
   }
 
   /** Undefined if the message is filtered out. */
   show(trust: SenderTrust, message: Message, height: number): Shown | undefined {
-    const { senders } = this
+    const senders = this.#current
     if (senders === undefined) return shownOf(message.data, verifySignedMessage({ trust, message, height }))
     const verdict = verifyListedMessage({ trust, senders, message, height })
     return verdict.ok ? shownOf(message.data, verdict) : void this.skip(verdict.reason)

@@ -13,7 +13,8 @@ import {
 import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
 import { ClientError } from './core/errors.ts'
-import { only, warnOfUnknown } from './core/option-names.ts'
+import { escapeName, nameOf } from './core/names.ts'
+import { only, requireKnownOptions } from './core/option-names.ts'
 import { clientOptionNames, type ClientOptions } from './core/options.ts'
 import type { Cancellable } from './core/retries.ts'
 import type { MessageState } from './json/replies.ts'
@@ -46,8 +47,8 @@ export class NamespaceSequencer {
   readonly #verified: VerifiedClient
 
   constructor(options: SequencerOptions) {
-    this.#options = options
-    warnOfUnknown('NamespaceSequencer', options, { ...clientOptionNames, namespace: true })
+    this.#options = { ...options, namespace: nameOf(options.namespace) }
+    requireKnownOptions('NamespaceSequencer', options, { ...clientOptionNames, namespace: true })
     const shared = only(options, clientOptionNames)
     this.#client = new Client(shared)
     this.#verified = new VerifiedClient({ withSets: false, ...shared })
@@ -83,7 +84,7 @@ export class NamespaceSequencer {
    *  @throws ClientError if no node sends a valid proof; `other-chain` if `after` or all nodes belong to a chain other
    *  than the trusted one. */
   async nextBatch(after: TrustedBlock, { signal }: Cancellable = {}): Promise<SequencedBatch | undefined> {
-    const { namespace } = this.#options
+    const namespace = escapeName(this.#options.namespace)
     const proofs: unknown[] = []
     let trusted = after
     for (;;) {

@@ -41,7 +41,14 @@ export function parseTime(input: string): Decoded<TimeMs> {
 
 /** Like `parseTime`, and a date alone means 00:00 UTC. That suits the bound of a range, but not a deadline. */
 export function parseDateOrTime(input: string): Decoded<TimeMs> {
-  return parseTime(input.trim().replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'))
+  const text = input.trim()
+  const time = parseTime(text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'))
+  // As milliseconds, such a number is before 2001, and would select the whole chain or nothing.
+  if (time.ok && /^0*[1-9]\d{0,11}$/.test(text))
+    return refused(
+      `this looks like a duration; expected a time such as ${example}, or milliseconds since the Unix epoch`,
+    )
+  return time
 }
 
 function refused(reason: string): Decoded<TimeMs> {

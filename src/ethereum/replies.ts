@@ -1,6 +1,6 @@
 // Helpers that validate nodes' attestation responses and select the signatures for a contract call.
 import { parseNode } from '../client/core/credentials.ts'
-import { warnOfUnknown } from '../client/core/option-names.ts'
+import { requireKnownOptions } from '../client/core/option-names.ts'
 import { callContextOf, clientOptionNames } from '../client/core/options.ts'
 import { withSignal } from '../client/core/retries.ts'
 import { type AttestersReply, type Cancellable, ClientError, type ClientOptions } from '../client/index.ts'
@@ -70,7 +70,7 @@ export async function keptLists(
   options: ClientOptions,
   call: Cancellable,
 ): Promise<AttestersReply & Omit<AttestersPage, 'page'>> {
-  warnOfUnknown('Client', options, clientOptionNames)
+  requireKnownOptions('Client', options, clientOptionNames)
   const context = withSignal(callContextOf(options), call)
   const changes: AttestersReply['changes'][number][] = []
   for (let pages = 1; ; pages += 1) {

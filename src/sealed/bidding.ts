@@ -1,6 +1,7 @@
 // A bidder's side of an announced auction: checks a bid before it is sent, and afterwards whether it counts.
 import { requireDuration } from '../client/core/durations.ts'
-import { only, warnOfUnknown } from '../client/core/option-names.ts'
+import { nameOf } from '../client/core/names.ts'
+import { only, requireKnownOptions } from '../client/core/option-names.ts'
 import { callContextOf, clientOptionNames } from '../client/core/options.ts'
 import { withSignal } from '../client/core/retries.ts'
 import {
@@ -64,7 +65,7 @@ export async function placeBid(options: BidOptions): Promise<{
   readonly opensAt: number
 }> {
   const { namespace, seller, from = 1, data, sender, waitTimeoutMs = 60_000, signal, ...others } = options
-  warnOfUnknown('placeBid', others, clientOptionNames)
+  requireKnownOptions('placeBid', others, clientOptionNames)
   requireDuration('waitTimeoutMs', waitTimeoutMs)
   // The caller may reuse its buffer while the announcement is being read.
   const content = data instanceof Uint8Array ? new Uint8Array(data) : dataOf(data)
@@ -83,7 +84,7 @@ export async function placeBid(options: BidOptions): Promise<{
     opensAt,
     sender,
     message: {
-      namespace,
+      namespace: nameOf(namespace),
       data: content,
       ...(sender && { expiresAt: await client.expiry({ signal }) }),
     },

@@ -3,7 +3,8 @@ import { workAround } from '../client/core/attempts.ts'
 import { requireDuration } from '../client/core/durations.ts'
 import { failuresOf } from '../client/core/errors.ts'
 import { guarded } from '../client/core/iteration.ts'
-import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
+import { nameOf } from '../client/core/names.ts'
+import { type OptionNames, only, requireKnownOptions } from '../client/core/option-names.ts'
 import { clientOptionNames, callContextOf } from '../client/core/options.ts'
 import { warn } from '../client/core/reports.ts'
 import { withSignal, pause } from '../client/core/retries.ts'
@@ -37,13 +38,14 @@ import {
 import { type Announcement, announcementOf } from './announcement.ts'
 import { Auctions, type Bid, blocksBeforeWindow, type Round, type SkippedMessage } from './auctions.ts'
 import { type Failures, type PendingError, pendingOf } from './pending.ts'
+import { roundTermsOf } from './round-terms.ts'
 import { peekSealed, type X25519 } from './scheme.ts'
 import { committeeAt, requireTime } from './seal.ts'
 
 export interface SealedReaderOptions extends ClientOptions {
   /** Trust in the network's genesis file (`trustGenesis`) or in a checkpoint. */
   readonly trust: Trust
-  /** The namespace of the bids. */
+  /** The namespace of the bids. Write a `*` or a comma in its name as `[*]` or `[,]`. */
   readonly namespace: string
   /** Whether a public key may bid in the block at a height. With it, unsigned messages do not count. */
   readonly senders?: ((key: string, height: number) => boolean) | undefined
@@ -70,7 +72,7 @@ export interface RoundsOptions extends SealedReaderOptions {
   /** Length of a round. Deadlines are its multiples. */
   readonly everyMs: number
   /** A bid counts from the first block that is at most this long before its deadline, and in the two blocks before that
-   *  one; by default 10 rounds. All readers must use the same. */
+   *  one; by default 10 rounds, and at least a minute. All readers must use the same. */
   readonly windowMs?: number
   /** Only rounds with a later deadline; by default the current time. To resume, pass the last round's `opensAt`. */
   readonly after?: number
@@ -118,16 +120,26 @@ function sendersOf(options: Pick<SealedReaderOptions, 'senders'>): SealedReaderO
 /** These readers throw the signal's own reason. */
 function withReason<T>(reading: Promise<T>): Promise<T> {
   return reading.catch((error: unknown) =>
-    Promise.reject(error instanceof ClientError && error.code === 'aborted' ? error.cause : error),
+    Promise.reject(
+      error instanceof ClientError && error.code === 'aborted' ? error.cause : explainPruned(error),
+    ),
   )
+}
+
+/** A node suggests a later start, which would leave out bids. */
+function explainPruned(error: unknown): unknown {
+  if (!(error instanceof ClientError && isPruned(error))) return error
+  const { node, status, problemCode } = error
+  const sentence = `${node} has pruned blocks that may have bids or the announcement; read from a node that keeps all history`
+  return new ClientError('refused', sentence, { node, status, problemCode, cause: error })
 }
 
 /** Waits for the deadline and resolves with all bids of an auction, in chain order. Every reader gets the same list, now or later.
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
-  warnOfUnknown('openAuction', options, { ...optionNames, from: true, opensAt: true })
   const { onSkip, signal } = options
   const senders = sendersOf(options)
+  requireKnownOptions('openAuction', options, { ...optionNames, from: true, opensAt: true })
   const opensAt = requireTime('opensAt', options.opensAt)
   const client = new VerifiedClient(clientOptionsOf(options))
   const start = await withReason(startOf(client, options))
@@ -146,7 +158,7 @@ export async function openAuction(options: AuctionOptions): Promise<readonly Bid
 export async function findAnnouncement(
   options: Omit<AuctionOptions, 'opensAt' | 'senders'> & { readonly seller: string },
 ): Promise<Announcement | undefined> {
-  warnOfUnknown('findAnnouncement', options, { ...optionNames, from: true, seller: true })
+  requireKnownOptions('findAnnouncement', options, { ...optionNames, from: true, seller: true })
   const { namespace, seller, onSkip, signal } = options
   if (!isHexOf(seller, 32)) throw new TypeError('seller: expected 64 lower-case hex digits')
   const client = new VerifiedClient(clientOptionsOf(options))
@@ -207,7 +219,8 @@ export function followRounds(options: RoundsOptions): AsyncGenerator<Round> {
 }
 
 async function* readRounds(options: RoundsOptions): AsyncGenerator<Round> {
-  warnOfUnknown('followRounds', options, {
+  const senders = sendersOf(options)
+  requireKnownOptions('followRounds', options, {
     ...optionNames,
     everyMs: true,
     windowMs: true,
@@ -216,11 +229,8 @@ async function* readRounds(options: RoundsOptions): AsyncGenerator<Round> {
   })
   if (options.onPending !== undefined && options.waitTimeoutMs === undefined)
     throw new TypeError('onPending: also pass waitTimeoutMs')
-  const { everyMs, windowMs = 10 * everyMs, after = Date.now() } = options
-  const senders = sendersOf(options)
-  for (const [name, ms] of Object.entries({ everyMs, windowMs }))
-    if (!Number.isSafeInteger(ms) || ms < 1)
-      throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
+  const { everyMs, windowMs } = roundTermsOf(options)
+  const { after = Date.now() } = options
   const firstOpensAt = (Math.floor(requireTime('after', after) / everyMs) + 1) * everyMs
   const { trust, block: start, from } = await startOfRounds(options, firstOpensAt - windowMs)
   const counts = (opensAt: number) => opensAt % everyMs === 0 && opensAt > after
@@ -257,7 +267,8 @@ export function verifyAuction({
 }: Pick<AuctionOptions, 'trust' | 'namespace' | 'opensAt' | 'from' | 'senders' | 'onSkip' | 'x25519'> & {
   readonly proofs: readonly unknown[]
 }): readonly Bid[] {
-  const { namespace, opensAt, onSkip, x25519 } = options
+  const { opensAt, onSkip, x25519 } = options
+  const namespace = nameOf(options.namespace)
   const senders = sendersOf(options)
   const auctions = new Auctions({ counts: (time) => time === opensAt, senders, onSkip }, 0)
   auctions.expect(requireTime('opensAt', opensAt))
@@ -337,7 +348,7 @@ async function* read(
       failures.read = undefined
       return hasPage
     } catch (error) {
-      if (!signal?.aborted && !isTransient(error)) throw error
+      if (!signal?.aborted && !isTransient(error)) throw explainPruned(error)
       failures.read = error as ClientError
       errors.push(failures.read)
       return false
@@ -377,7 +388,7 @@ async function* read(
     // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking
     // the timestamp from the latest block id prevents that, because nobody can predict the id.
     const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
-    await send(calls.map((data) => ({ namespace, data, timestamp })))
+    await send(calls.map((data) => ({ namespace: nameOf(namespace), data, timestamp })))
     const { opensAt = Infinity, dueAtMs } = auctions.first ?? {}
     if (dueAtMs !== undefined && readAtMs - dueAtMs > waitTimeoutMs) {
       giveUpFirst()
@@ -459,6 +470,10 @@ async function addUpToCheckpoint(
 ): Promise<void> {
   const { trust, namespace, signal, x25519 } = options
   const reader = { ...only(options, clientOptionNames), signal, to }
-  for await (const { page } of stepsAfter(positionAt(trust, { namespace }, from), reader, false))
+  for await (const { page } of stepsAfter(
+    positionAt(trust, { namespace: nameOf(namespace) }, from),
+    reader,
+    false,
+  ))
     if (page !== undefined) for (const block of page.blocks) auctions.add({ ...page.trust, x25519 }, block, 0)
 }

@@ -14,14 +14,17 @@ import {
   verifySealed,
   withSealedData,
 } from './scheme.ts'
+import { missOf, type RoundTerms } from './round-terms.ts'
 
 /** `placed` if a final message counts as a bid. Otherwise the reason: it missed its deadline, its block has a different
- *  validator set than it was sealed for, or it is not a well-formed sealed message. */
-export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid'
+ *  validator set than it was sealed for, or it is not a well-formed sealed message. With `rounds`, also that its deadline is not
+ *  a round's, or that its block is before the window; it then counts only if one of the next two blocks reaches that. */
+export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid' | 'other-deadline' | 'too-early'
 
 /** Encrypts a message's data until `opensAt` (milliseconds since the Unix epoch), for the newest validator set of `trust`: call
  *  `VerifiedClient.updateTrust` first. With `sender` it also signs the message, as `signMessage` does. To retry, send the result
- *  again: sealing again makes a second message.
+ *  again: sealing again makes a second message. For `followRounds`, pass its `everyMs` and `windowMs` as `rounds`, so that a
+ *  deadline that it would not count is refused.
  *  @throws RangeError without a namespace, for a past time, for too much data, for a signed message without `sender`, or if the
  *  network cannot open sealed messages. */
 export async function seal({
@@ -29,11 +32,13 @@ export async function seal({
   message: given,
   opensAt,
   sender,
+  rounds,
 }: {
   readonly trust: Trust & SealingTrust
   readonly message: OutgoingMessage
   readonly opensAt: number
   readonly sender?: MessageSender | undefined
+  readonly rounds?: RoundTerms | undefined
 }): Promise<OutgoingMessage> {
   const message = copyOf(given)
   checkMessage({ ...message, opensAt: undefined } as OutgoingMessage)
@@ -46,6 +51,11 @@ export async function seal({
   // instead of milliseconds.
   if (requireTime('opensAt', opensAt) <= Date.now())
     throw new RangeError(`the deadline ${new Date(opensAt).toISOString()} has passed`)
+  const miss = rounds && missOf(rounds, opensAt, Date.now())
+  if (miss !== undefined)
+    throw new RangeError(
+      `opensAt: ${miss === 'too-early' ? "its round's window has not started yet" : 'it is not a multiple of everyMs'}, so the bid would not count`,
+    )
   if (sender !== undefined && !isHexOf(sender.publicKey, 32))
     throw new TypeError('sender.publicKey: expected 64 lower-case hex digits')
   const committee = committeeAt(trust, Infinity)
@@ -77,13 +87,17 @@ export function placementOf({
   trust,
   message,
   header,
+  rounds,
 }: {
   readonly trust: Trust
   readonly message: Message
   readonly header: Pick<Header, 'height' | 'time'>
+  readonly rounds?: RoundTerms | undefined
 }): Placement {
   const sealed = verifySealed(trust, message)
-  return sealed === undefined ? 'invalid' : placementIn(committeeAt(trust, header.height), sealed, header)
+  if (sealed === undefined) return 'invalid'
+  const placement = placementIn(committeeAt(trust, header.height), sealed, header)
+  return (placement === 'placed' && rounds && missOf(rounds, sealed.opensAt, header.time)) || placement
 }
 
 /** Z4. Whether a sealed message counts in a block, given the block's committee and time. */
@@ -91,7 +105,7 @@ export function placementIn(
   committee: Committee | string,
   sealed: Parameters<typeof isFor>[1],
   { time }: Pick<Header, 'time'>,
-): Placement {
+): Exclude<Placement, 'other-deadline' | 'too-early'> {
   if (typeof committee === 'string' || sealed.setNumber !== committee.set.number) return 'other-validators'
   if (!isFor(committee, sealed)) return 'invalid'
   return time < sealed.opensAt ? 'placed' : 'late'

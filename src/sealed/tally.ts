@@ -12,7 +12,7 @@ import {
   type SealingTrust,
   verifySealed,
 } from './scheme.ts'
-import { committeeAt, type Placement, placementIn } from './seal.ts'
+import { committeeAt, placementIn } from './seal.ts'
 import { secretOf } from './shamir.ts'
 
 /** `invalid`: the sender dealt its key shares wrongly. No other answers could have opened it. */
@@ -20,7 +20,7 @@ export type Outcome =
   | { readonly verdict: 'opened'; readonly content: Uint8Array }
   | { readonly verdict: 'invalid' | 'pending' }
 
-export type Misplacement = Exclude<Placement, 'placed'>
+export type Misplacement = Exclude<ReturnType<typeof placementIn>, 'placed'>
 
 /** The empty tally of a message in the block with this header, or the reason why it is not a bid there. */
 export function tallyOf(

@@ -135,7 +135,7 @@ test('the audit finds every entry after eras, a change of validators and a crash
   const all = await Array.fromAsync(new Client({ nodes: [acme.url] }).read('audit', { limit: 3 }))
   const retained = all.filter(({ height }) => height >= firstHeight)
   assert.ok(all.length === written.length && retained.length < all.length)
-  assert.deepEqual(await Array.fromAsync(client.read('audit')), retained)
+  assert.deepEqual(await Array.fromAsync(client.read('audit', { from: 'oldest' })), retained)
   assert.equal((await client.namespaces({ prefix: 'audit' })).namespaces[0]?.messageCount, retained.length)
   await pruning.stop()
   await run(process.execPath, [importShortEras, sourceCommandFile, 'check', '--home', pruning.home])

@@ -137,6 +137,6 @@ export function fetchOf(
       name,
       String(value),
     ])
-    return new Response(reply.body, { status: reply.statusCode, headers })
+    return new Response(reply.statusCode === 204 ? null : reply.body, { status: reply.statusCode, headers })
   }
 }

@@ -29,13 +29,13 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
   client:
-    /^(client|writing\/options|core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|consumer\/(cursor|delivery|heights|options|pages|typos))\.ts$/,
+    /^(client|writing\/options|core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
   sealed: /^(bidding|scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
-  proofs: /^(anchor|attach-sets|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
+  proofs: /^(anchor|attach-sets|json|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
   replica: /^validator-sets\.ts$/,
   storage: /^(pages\/page-reader|errors|identity|whole-file)\.ts$/,

@@ -1,6 +1,8 @@
 """Checks that an export is complete."""
 
+import math
 from collections import Counter
+from datetime import datetime, timedelta
 
 from .headers import demand_checkpoint, demand_child
 from .namespace_proofs import read_blocks
@@ -11,19 +13,32 @@ from .strict_json import has, parse_json
 from .subjects import NAMESPACE_PROOF, SELECTION_PROOF, SPAN_PROOF, demand_subject, subject_in
 
 
+def time_text(ms: int) -> str:
+    return (datetime(1970, 1, 1) + timedelta(milliseconds=ms)).isoformat(' ', 'milliseconds') + 'Z'
+
+
 class Audit:
     """Follows consecutive proofs of a namespace or a selection, as `diseq proof --namespace NAME --to latest` exports them."""
 
-    def __init__(self, trust, namespace, first=1, checkpoint=None, senders=None):
+    def __init__(self, trust, namespace, first=1, checkpoint=None, senders=None, since=None, until=None):
+        """With `since`, the export may start at any block before that time, and `first` is None."""
         self.trust, self.namespace, self.first, self.checkpoint = trust, namespace, first, checkpoint
-        self.senders, self.last, self.entries, self.reasons = senders, None, [], Counter()
+        self.since, self.until, self.start = since or 0, math.inf if until is None else until, None
+        self.senders, self.last, self.reasons = senders, None, Counter()
 
-    def add(self, text):
+    def add(self, text: str) -> list:
+        """Checks the next proof, and returns its entries."""
         proof = parse_json(text)
         is_export = has(proof, 'type') and proof['type'] in (NAMESPACE_PROOF, SPAN_PROOF, SELECTION_PROOF)
         demand(is_export, 'other-type', 'expected the output of "diseq proof --namespace"')
         trust, blocks = verify(self.trust, text, {proof['type']: lambda known, bare: (known, read_blocks(known, bare, self.checkpoint))})
         demand_subject(subject_in(proof), self.namespace)
+        if self.start is None:
+            self.start = blocks[0]
+            if self.first is None:
+                why = 'the export starts at %s, so it may lack earlier blocks of the period' % time_text(self.start.time)
+                demand(self.start.height == 1 or self.start.time <= self.since, 'incomplete', why)
+                self.first = self.start.height
         height, due = blocks[0].height, self.last['height'] + 1 if self.last else self.first
         demand(height <= due, 'incomplete', 'block %d is missing' % due)
         demand(height == due, 'out-of-order', 'expected block %d, not %d' % (due, height))
@@ -33,10 +48,10 @@ class Audit:
         for block in blocks:
             if block.header:
                 demand_checkpoint(self.checkpoint, block.header, 'other-block')
-            for each in block.messages:
-                self.add_entry(block, *each)
+        entries = (self.entry_of(block, *each) for block in blocks if self.since <= block.time < self.until for each in block.messages)
+        return list(filter(None, entries))
 
-    def add_entry(self, block, index, encoded, message):
+    def entry_of(self, block, index, encoded, message):
         entry = {'height': block.height, 'index': index, 'time': block.time, 'id': message['id'].hex()}
         if isinstance(self.namespace, list):
             entry['namespace'] = message['namespace']
@@ -44,10 +59,13 @@ class Audit:
         if 'reason' in verdict:
             self.reasons[verdict['reason']] += 1
         if 'reason' not in verdict or self.senders is None:
-            self.entries.append({**entry, 'sender': None, 'content': message['data'].hex(), **verdict})
+            return {**entry, 'sender': None, 'content': message['data'].hex(), **verdict}
+        return None
 
     def finish(self):
         demand(self.last, 'incomplete', 'the export is empty')
         end, pinned = self.last['height'], self.checkpoint['height'] if self.checkpoint else self.first
         demand(pinned <= end, 'incomplete', 'the export ends at block %d, the checkpoint is block %d' % (end, pinned))
         demand(pinned >= self.first, 'incomplete', 'the checkpoint is older than the export')
+        why = 'no block proves the end of the period: the export is proven up to block %d (%s)' % (end, time_text(self.last['time']))
+        demand(self.until == math.inf or self.last['time'] >= self.until, 'incomplete', why)

@@ -4,8 +4,9 @@ import math
 import queue
 import threading
 from datetime import date, datetime, timedelta, timezone
-from functools import lru_cache
+from functools import lru_cache, partial
 
+from .audit import time_text
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
 from .iterators import ResumableIterator
@@ -23,7 +24,7 @@ from .trust import Trust
 from .typos import typo_warnings
 
 
-def time_of(since) -> int:
+def time_of(since, name: str = 'since') -> int:
     """Milliseconds since the Unix epoch, from these, a datetime with a time zone, or a date in UTC. Raises ValueError."""
     if isinstance(since, date) and not isinstance(since, datetime):
         since = datetime(since.year, since.month, since.day, tzinfo=timezone.utc)
@@ -33,7 +34,18 @@ def time_of(since) -> int:
     if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
         return since
     hint = '; this looks like seconds' if isinstance(since, (int, float)) and 10**9 <= since < 10**10 else ''
-    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch' + hint)
+    raise ValueError(name + ': expected a time with a time zone, or milliseconds since the Unix epoch' + hint)
+
+
+def until_of(until, since, last):
+    """The argument `until` in milliseconds, or None. Raises ValueError."""
+    if until is None:
+        return None
+    if last not in (None, math.inf):
+        raise ValueError('until: give either this argument or last')
+    if time_of(until, 'until') < time_of(since or 0):
+        raise ValueError('until: it is before since')
+    return time_of(until, 'until')
 
 
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
@@ -69,7 +81,7 @@ class Consumer:
     """Reads a namespace page by page: `next_page`, then `items_after` until that needs another page. Both can be
     repeated after any exception. The arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
 
-    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None) -> None:
+    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None, until=None) -> None:
         demand(nodes, 'malformed', 'expected at least one node')
         self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
         if not isinstance(namespace, list):
@@ -86,7 +98,7 @@ class Consumer:
         self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
         self.ends_latest, self.known = last == 'latest', known_block(self.cursor, given)
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
-        self.catch_up = CatchUp()
+        self.catch_up, self.until = CatchUp(), until_of(until, since, last)
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
         self.has_had_page = self.has_ended = False
@@ -131,7 +143,28 @@ class Consumer:
         self.cursor = with_pin({**cursor, 'since': self.since})
         self.anchor = self.trust.with_checkpoint(checkpoint)
 
+    async def last_before_until(self) -> int:
+        """Block times increase, so the first block at or after `until` proves that the period has no further block."""
+        latest, trusted = await self.latest(), self.given and self.given.checkpoint
+        genesis = self.trust.with_checkpoint(start_cursor(self.trust, self.namespace, 1, None)['checkpoint'])
+        # A later checkpoint is no anchor for the search, but the result must lead to it.
+        is_later = trusted and trusted['time'] >= self.until
+        anchor, limit = (genesis, trusted['height'] - 1) if is_later else (self.given or genesis, math.inf)
+        anchor = await self.failover.first_answer(lambda each: each.node.anchor_before(anchor, self.namespace, 1, self.until, limit))
+        pins = [Pin(trusted['height'], trusted['id'], 'the checkpoint')] if is_later and trusted['height'] else []
+        # The search ends early at a node that is behind.
+        while (height := anchor.checkpoint['height']) < latest:
+            ask = partial(tied_page, anchor=anchor, namespace=self.namespace, start=height + 1, last=height + 1, pins=pins, paging=None)
+            page, _ = await self.failover.first_answer(ask)
+            if page.blocks[-1].time >= self.until:
+                return height
+            anchor = anchor.with_checkpoint(page.trust.checkpoint_at(page.blocks[-1].header))
+        why = 'no block proves the end of the period: the chain is proven up to block %d (%s). An idle chain makes no blocks, so send any message after that end'
+        raise Refused('behind', why % (height, time_text(anchor.checkpoint['time'])))
+
     async def begin(self) -> None:
+        if self.until is not None:
+            self.last = await self.last_before_until()
         if self.ends_latest:
             self.last = self.highest = await self.latest()
         if self.starts_latest or self.since:
@@ -192,12 +225,15 @@ class Consumer:
         self.is_lag_in_doubt = page.lag == 0 and end < self.last and len(self.failover.nodes) > 1 and not have_all_been_asked
         return page if page.lag is None else page._replace(lag=self.lag_after(end, page.lag))
 
+    def current_senders(self):
+        return self.senders() if callable(self.senders) else self.senders
+
     def items_after(self, count: int):
         """A list with the item after the first `count`, which is empty at the end; or None if it needs `next_page`."""
         while self.count == count and (page := self.page):
             # An exception may finish the generator, or drop its item. It is then not put back, and the next call makes
             # a new one from the cursor.
-            rest, self.rest = self.rest or items_of(page, self.cursor, self.senders), None
+            rest, self.rest = self.rest or items_of(page, self.cursor, self.current_senders()), None
             item = next(rest)
             cursor, is_last = item['cursor'], item['kind'] == 'progress'
             if is_last and page.blocks:
@@ -213,10 +249,10 @@ class Consumer:
         return [] if self.has_ended else None
 
 
-def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None, *, namespaces=None):
+def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None, *, namespaces=None, until=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
-    transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
-    `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
+    transaction as its effects. `trust` is from read_genesis, `senders` from read_senders or senders_in; `nodes` are URLs or Nodes;
+    `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` and `until` are as for time_of.
     Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused, and
     continues at the same item if it is called again after that or any other exception."""
     import asyncio
@@ -230,7 +266,7 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
         with naming('namespace'):
             demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
         subject, sources = subject_of(namespace, namespaces), [each if isinstance(each, Node) else Node(each) for each in nodes]
-        return Consumer(trust, sources, subject, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
+        return Consumer(trust, sources, subject, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since, until)
 
     def next_page() -> None:
         # In a thread, because this one may be running an event loop already.

@@ -114,7 +114,7 @@ class Failover:
             return math.inf
         invalid_since = min(invalid_since, monotonic())
         # Another node behind the same address may have a pruned block, a later release, or the right chain.
-        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old', 'other-chain') and node.is_balanced() for node, error in errors.items())
+        is_final = not reasons and not any(error.args[0] in ('pruned', 'other-chain') and node.is_balanced() for node, error in errors.items())
         if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
             with naming('every node failed'), naming(self.nodes[0].url):
                 raise errors[self.nodes[0]]

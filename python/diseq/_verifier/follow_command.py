@@ -15,7 +15,7 @@ from .files import read_file
 from .follow_output import CursorFile, ends_within_line, write_whole
 from .options import add_subject_options, demand_file_names, parser_of, subject_options
 from .refusals import demand
-from .senders import read_senders
+from .senders import senders_in
 from .sent_json import read_sent_file
 from .strict_json import base64_text, parse_json
 from .tokens import nodes_with_tokens
@@ -49,11 +49,15 @@ def run_follow(arguments):
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
     parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z, or on this date in UTC')
-    parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
+    end = parser.add_mutually_exclusive_group()
+    end.add_argument('--until', type=time_option, metavar='TIME', help='stop before this time; fails if no later block proves that end yet')
+    end.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     for note in options.notes:
         print(note, file=sys.stderr)
     subject = subject_options(parser, options)
+    if options.until is not None and options.until < (options.since or 0):
+        parser.error('--until is before --since')
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
 
     @once_a_minute
@@ -66,7 +70,7 @@ def run_follow(arguments):
         return value
 
     trust = read_sent_file(options.genesis, read_genesis)
-    senders = options.senders and read_file(options.senders, read_senders)
+    senders = options.senders and senders_in(options.senders)
     checkpoint = options.checkpoint and read_sent_file(options.checkpoint, read_object)
     nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
     with ExitStack() as stack:
@@ -74,7 +78,7 @@ def run_follow(arguments):
         cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
         start = '\n' if ends_within_line(1) else ''
         arguments = cursor, options.first, options.last, senders, checkpoint, report, options.since
-        for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces')):
+        for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces'), until=options.until):
             write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
             if start:
                 print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)

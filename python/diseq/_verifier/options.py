@@ -3,7 +3,7 @@
 import argparse
 
 from .refusals import Refused, demand
-from .subjects import selection_of
+from .subjects import subject_of
 
 
 def parser_of(command: str, description: str) -> argparse.ArgumentParser:
@@ -30,17 +30,19 @@ def demand_file_names(options, *names):
 
 
 def add_subject_options(parser, description: str) -> None:
-    parser.add_argument('--namespace', action='append', default=[], metavar='NAME', help=description + '; if repeated, the same as --namespaces')
+    parser.add_argument('--namespace', action='append', default=[], metavar='NAME', help=description + '; if repeated or with a final "*", the same as --namespaces')
     parser.add_argument('--namespaces', action='append', default=[], metavar='PATTERN', help='a name, in which a final "*" matches any rest; repeat it for several')
 
 
 def subject_options(parser, options) -> dict:
-    """A --namespace on its own is a name even if it ends in `*`, because names may."""
-    if not options.namespace and not options.namespaces:
+    """The arguments of `subject_of`."""
+    texts = options.namespace + options.namespaces
+    if not texts:
         parser.error('the following arguments are required: --namespace or --namespaces')
-    if not options.namespaces and len(set(options.namespace)) == 1:
-        return {'namespace': options.namespace[0]}
+    is_name = not options.namespaces and len(set(texts)) == 1 and not texts[0].endswith('*')
+    arguments = {'namespace': texts[0]} if is_name else {'namespaces': texts}
     try:
-        return {'namespaces': selection_of(options.namespace + options.namespaces)}
+        subject_of(**arguments)
     except Refused as refusal:
-        parser.error('--namespaces: %s' % refusal.args[1])
+        parser.error('--namespace%s: %s' % ('s' * bool(options.namespaces), refusal.args[1]))
+    return arguments

@@ -4,13 +4,17 @@ A line is rejected whenever ignoring a part of it could trust too much. test/vec
 """
 
 import math
+import os
 import re
 import struct
 import unicodedata
 from collections import namedtuple
+from collections.abc import Callable
+from functools import lru_cache
 
 from .ed25519 import key_point, signature_holds
 from .encodings import H, decode_message, text_bytes
+from .files import read_file
 from .refusals import Refused, demand, naming
 
 
@@ -68,6 +72,15 @@ def read_senders(text):
         ranges.append(each)
         last_of_name[each.name] = each
     return senders
+
+
+def senders_in(path: str) -> Callable[[], dict]:
+    """Reads a list of senders now, and returns a function that gives the current one. That function raises if an edit has
+    made the file invalid, because the previous list may have a key that the edit revokes."""
+    parse = lru_cache(maxsize=1)(read_senders)
+    first, absolute = read_file(path, parse), os.path.abspath(path)
+    # A pipe can be read only once.
+    return (lambda: read_file(absolute, parse)) if os.path.isfile(path) else lambda: first
 
 
 def read_listed(line, comment, has_heights):

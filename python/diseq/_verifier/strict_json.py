@@ -9,10 +9,12 @@ from decimal import Decimal
 from .refusals import Refused, demand, quoted
 
 MAX_INTEGER = 2**53 - 1
+MAX_CHARACTERS = 64 * 2**20
 
 
 def parse_json(text):
-    demand(len(text) <= 64 * 2**20, 'malformed')
+    demand(len(text) <= MAX_CHARACTERS, 'malformed')
+    demand(text and not text.isspace(), 'malformed', 'it is empty')
 
     def no_doubles(pairs):
         value = dict(pairs)

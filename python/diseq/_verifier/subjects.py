@@ -1,10 +1,14 @@
 """What a reader reads: a namespace, or a selection of names and patterns."""
 
+import re
+from typing import Optional
+
 from .refusals import Refused, demand, naming, quoted
 from .strict_json import namespace_of
 
 NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
 SELECTION_PROOF, MAX_PATTERNS = 'diseq/1/selection-proof', 32
+ESCAPED = re.compile(r'\[([*,])\]')
 
 
 def stem_of(pattern: str) -> str:
@@ -34,25 +38,61 @@ def selection_of(patterns) -> list:
     return selection
 
 
-def subject_of(namespace=None, namespaces=None):
-    """What a reader reads: a namespace, or a selection as a list. A selection of one exact name is that namespace."""
-    if namespaces is None:
+def escape_name(name: str) -> str:
+    """How a reader spells exactly this namespace. A bare `*` or comma usually means a pattern or a list, and as part of a
+    name it would match nothing without an error."""
+    return re.sub('[*,]', r'[\g<0>]', name)
+
+
+def unescaped_stem(text: str) -> str:
+    if stray := re.search('[*,]', ESCAPED.sub('', stem_of(text))):
+        rule = 'a comma does not separate names' if stray[0] == ',' else 'only a final "*" is a wildcard'
+        raise Refused('malformed', 'in %s, %s; if it is part of the name, write it as "[%s]"' % (quoted(text), rule, stray[0]))
+    return ESCAPED.sub(r'\1', stem_of(text))
+
+
+def unescaped_pattern(text: object) -> object:
+    """As nodes and proofs spell it. `selection_of` names what is wrong with anything but text."""
+    if not isinstance(text, str):
+        return text
+    stem = unescaped_stem(text)
+    demand(text.endswith('*') or not stem.endswith('*'), 'malformed', 'a name that ends in "*" cannot be part of a list')
+    return stem + '*' * text.endswith('*')
+
+
+def subject_of(namespace: Optional[str] = None, namespaces=None):
+    """What a reader's arguments select: a namespace, or a selection as a list."""
+    if namespaces is not None:
+        with naming('namespaces'):
+            demand(namespace is None, 'malformed', 'give either this argument or namespace')
+            return canonical_subject(list(map(unescaped_pattern, namespaces)) if isinstance(namespaces, (list, tuple)) else namespaces)
+    if not isinstance(namespace, str):
         return namespace
-    with naming('namespaces'):
-        demand(namespace is None, 'malformed', 'give either this argument or namespace')
-        first, *others = selection = selection_of(namespaces)
+    with naming('namespace'):
+        why = '%s is a pattern, which needs the argument "namespaces"; if "*" is part of the name, write it as "[*]"'
+        demand(not namespace.endswith('*'), 'malformed', why % quoted(namespace))
+        return unescaped_stem(namespace)
+
+
+def canonical_subject(patterns):
+    """A selection of one exact name is that namespace."""
+    first, *others = selection = selection_of(patterns)
     return selection if others or first != stem_of(first) else first
 
 
 def subject_in(value: dict):
     """The subject of a valid proof or cursor."""
-    return subject_of(namespaces=value['namespaces']) if 'namespaces' in value else value['namespace']
+    if 'namespaces' not in value:
+        return value['namespace']
+    with naming('namespaces'):
+        return canonical_subject(value['namespaces'])
+
+
+def subject_text(subject) -> str:
+    return '[%s]' % ', '.join(map(quoted, subject)) if isinstance(subject, list) else quoted(str(subject))
 
 
 def demand_subject(found, wanted) -> None:
-    def text_of_subject(subject) -> str:
-        return '[%s]' % ', '.join(map(quoted, subject)) if isinstance(subject, list) else quoted(str(subject))
-
     if found != wanted:
-        other = ', not of %s' % text_of_subject(wanted) if list in (type(found), type(wanted)) else ''
-        raise Refused('other-namespace', 'it is of %s%s' % (text_of_subject(found), other))
+        other = ', not of %s' % subject_text(wanted) if list in (type(found), type(wanted)) else ''
+        raise Refused('other-namespace', 'it is of %s%s' % (subject_text(found), other))

@@ -1,5 +1,6 @@
 // `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/guides/ethereum.md).
 import { type Command, InvalidArgumentError } from 'commander'
+import { nameOf } from '../../client/core/names.ts'
 import { Client } from '../../client/index.ts'
 import {
   attestedBatch,
@@ -7,14 +8,15 @@ import {
   attestedMessage,
   decodeAttesters,
   inboxConstructorData,
-  maxNamespaceBytes,
 } from '../../ethereum/index.ts'
 import { plainHex } from '../../home/text.ts'
 import { type Context, hashOf, integerOption, newCommand, noteIdleOptions } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import { MaybeLagging, retryWhileLagging } from '../lagging-node.ts'
+import { requireName } from '../namespaces.ts'
 import { absenceHint, atOnce, bestNodeOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
+import { trustRootsOf } from '../trust-roots.ts'
 import { printChanges, printCheck, printList } from './attest/lists.ts'
 import type { AttestOptions } from './attest/output.ts'
 import { creationOf, print, requireThreshold } from './attest/output.ts'
@@ -33,7 +35,7 @@ export function addAttestCommand(program: Command, context: Context): void {
     ),
   )
   noteIdleOptions(command, context, {
-    genesis: ['contract', 'attesters', 'check'],
+    genesis: ['contract', 'attesters', 'check', 'after'],
     height: ['namespace'],
     blocks: ['namespace'],
   })
@@ -64,7 +66,7 @@ export function addAttestCommand(program: Command, context: Context): void {
     )
     .option(
       '--genesis <file>',
-      "with --contract, --attesters or --check: the network's genesis file, from a trusted source",
+      "with --contract, --attesters, --check or --after: the network's genesis file, from a trusted source",
     )
     .option(
       '--namespace <name>',
@@ -82,9 +84,10 @@ export function addAttestCommand(program: Command, context: Context): void {
       'with --namespace: print the transaction that deploys an inbox, which trusts the contract at this address',
       addressOf,
     )
-    .action((id: string | undefined, options: Omit<Given, 'terminal'>) =>
-      attest(id, { ...options, terminal: context.terminal }),
-    )
+    .action((id: string | undefined, options: Omit<Given, 'terminal'>) => {
+      const genesis = trustRootsOf(options, context.terminal)?.genesisFile
+      return attest(id, { ...options, ...(genesis !== undefined && { genesis }), terminal: context.terminal })
+    })
 }
 
 async function attest(id: string | undefined, given: Given): Promise<void> {
@@ -105,7 +108,7 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
   if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
   const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
-  if (after !== undefined) return printChanges(after, options)
+  if (after !== undefined) return printChanges(after, options, nodesOf(given))
   return retryWhileLagging(options.node, options.terminal, async () => {
     if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
     if (record !== undefined) return printRecord(record, options)
@@ -128,8 +131,7 @@ function addressOf(text: string): string {
 }
 
 function namespaceOf(text: string): string {
-  if (text !== '' && Buffer.byteLength(text) <= maxNamespaceBytes) return text
-  throw new InvalidArgumentError(`Expected 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
+  return nameOf(requireName(text))
 }
 
 async function printMessage(id: string, options: AttestOptions): Promise<void> {

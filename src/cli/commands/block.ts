@@ -1,27 +1,35 @@
 // `diseq block`: shows a final block.
 import type { Command } from 'commander'
-import { type BlockReply, Client, toBase64 } from '../../client/index.ts'
+import { type BlockReply, Client, toBase64, VerifiedClient } from '../../client/index.ts'
+import { provenBlock } from '../../client/consumer/whole-blocks.ts'
+import { genesisBlock } from '../../proofs/index.ts'
 import { type CommonOptions, type Context, heightArgument, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatNamespace, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { dataColumns, senderFields, sendersOf } from '../senders.ts'
+import { genesisOption, type RootOptions, type TrustRoots, trustRootsOf } from '../trust-roots.ts'
 
-type Options = CommonOptions & NodesOption
+type Options = CommonOptions & NodesOption & RootOptions
 
 export function addBlockCommand(program: Command, context: Context): void {
   addHomeOfNode(newCommand(program, 'block', 'show a final block'))
     .addArgument(heightArgument())
     .addOption(nodesOption())
+    .addOption(genesisOption())
     .action((height: number | 'latest', options: Options) => printBlock(height, options, context))
 }
 
 async function printBlock(height: number | 'latest', options: Options, { terminal }: Context): Promise<void> {
   const given = nodesOf(options)
-  const nodes = height === 'latest' ? (await findLatest(httpOf(given), terminal)).nodes : given
-  const client = new Client({ nodes })
-  const block = await client.block(height)
+  const roots = trustRootsOf(options, terminal)
+  const genesisHash = roots?.at().genesis.hash
+  const nodes =
+    height === 'latest' ? (await findLatest(httpOf(given, undefined, genesisHash), terminal)).nodes : given
+  const client = new Client({ nodes, genesisHash })
+  const sent = await client.block(height)
+  const block = sent && roots ? await verified(sent, height, roots, nodes) : sent
   if (block === undefined) {
     const sentence = `block ${height}: ${nodes.join(', ')} has no final block at this height yet`
     throw new Failure(`${sentence}${await absenceHint(nodes)}`)
@@ -42,6 +50,36 @@ async function printBlock(height: number | 'latest', options: Options, { termina
     terminal.print(
       `  ${String(index).padStart(4)}  ${id}${namespaceColumn}  ${dataColumns(data, senders[at])}`,
     )
+  }
+}
+
+/** The block with its proven header, finalization and messages. @throws ClientError, Failure */
+async function verified(
+  sent: BlockReply,
+  wanted: number | 'latest',
+  roots: TrustRoots,
+  nodes: readonly string[],
+): Promise<BlockReply> {
+  const height = wanted === 'latest' ? sent.height : wanted
+  const trust = roots.at(height)
+  if (height === 0) {
+    const { id, time } = genesisBlock(trust)
+    return { ...sent, height, id, time, header: null, messages: [], finalization: null }
+  }
+  const proven = await new VerifiedClient({ nodes, trust }).headers({ from: height, to: height })
+  if (proven === undefined) throw new Failure(`block ${height}: no node proves that it is final`)
+  const { header, finality } = proven.block
+  const signatures = finality.signers.map(
+    (validator) =>
+      sent.finalization?.signatures.find((each) => each.validator === validator) ?? { validator },
+  )
+  const headerJson = { ...header, vrfProof: Buffer.from(header.vrfProof).toString('hex') }
+  const finalization = { ...sent.finalization, view: finality.view, signatures }
+  return {
+    ...sent,
+    ...provenBlock(trust, proven.block, sent, nodes.join(' or ')),
+    header: headerJson,
+    finalization,
   }
 }
 

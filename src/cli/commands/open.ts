@@ -28,6 +28,7 @@ import {
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
+import { requireName } from '../namespaces.ts'
 import { loadSealingTrust, readAnnouncement } from '../sealing.ts'
 import { noteSkipped, readSenders } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
@@ -94,9 +95,7 @@ interface Terms {
 }
 
 async function open(options: Options, { terminal }: Context): Promise<void> {
-  const { namespace } = options
-  const size = Buffer.byteLength(namespace)
-  if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
+  const namespace = requireName(options.namespace)
   const trust = loadSealingTrust(options)
   const failed = new Set<string>()
   const onFailure = (error: ClientError) => {

@@ -1,8 +1,7 @@
 // `diseq proof`: fetches a proof for `diseq verify` or another verifier.
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { Client } from '../../client/index.ts'
 import { highestOf, survey } from '../../client/reading/latest.ts'
-import { readSentFile } from '../../home/sent-json.ts'
 import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 import {
   type CommonOptions,
@@ -12,6 +11,7 @@ import {
   integerOption,
   newCommand,
   noteIdleOptions,
+  timeOrDateOption,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -22,32 +22,22 @@ import {
   type Selected,
   selectedOf,
 } from '../namespaces.ts'
-import {
-  absenceHint,
-  atOnce,
-  findLatest,
-  httpOf,
-  type NodesOption,
-  nodesOf,
-  nodesOption,
-} from '../read-nodes.ts'
+import { absenceHint, atOnce, findLatest, httpOf, nodesOf, nodesOption } from '../read-nodes.ts'
 import type { Terminal } from '../terminal.ts'
-import { unreadyHint } from '../unready-notes.ts'
+import { asciiJson } from '../format.ts'
+import { untilOption } from '../periods.ts'
+import { genesisOption, type RootOptions, trustRootsOf } from '../trust-roots.ts'
+import { checkedProof, needsSets } from './proof/checked.ts'
+import { type ExportOptions, exportNamespace, namespaceProofOf } from './proof/export.ts'
 
-interface Options extends CommonOptions, NodesOption {
+interface Options extends CommonOptions, ExportOptions {
   readonly trie?: true
   readonly selected: Selected | undefined
-  readonly spans?: true
-  readonly checkpoint?: string
   readonly key?: string
   readonly evidence?: number
   readonly headers?: true
   readonly sets?: true
-  readonly bare?: true
-  readonly height?: number
   readonly blocks?: number
-  readonly from?: number
-  readonly to?: number | 'latest'
 }
 
 const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
@@ -59,7 +49,9 @@ export function addProofCommand(program: Command, context: Context): void {
   noteIdleOptions(command, context, {
     blocks: ['namespace', 'namespaces', 'headers'],
     spans: ['namespace', 'namespaces'],
-    checkpoint: ['spans', 'from', 'to'],
+    checkpoint: ['spans', 'from', 'to', 'since', 'until'],
+    since: ['namespace', 'namespaces'],
+    until: ['namespace', 'namespaces'],
     from: ['key', 'namespace', 'namespaces'],
     to: ['from', 'namespace', 'namespaces'],
   })
@@ -107,8 +99,22 @@ export function addProofCommand(program: Command, context: Context): void {
       'the last height of that range, or "latest"; an export starts at block 1 by default',
       heightOrLatest,
     )
-    .action((id: string | undefined, options: Options & NamespaceOptions) =>
-      printProof(id, { ...options, selected: selectedOf(options) }, context),
+    .addOption(
+      new Option(
+        '--since <time>',
+        'with --namespace: export the period from this time on, such as 2030-01-31T09:00:00Z',
+      )
+        .argParser(timeOrDateOption)
+        .conflicts(['from', 'height']),
+    )
+    .addOption(untilOption())
+    .addOption(genesisOption())
+    .action((id: string | undefined, options: Options & NamespaceOptions & RootOptions) =>
+      printProof(
+        id,
+        { ...options, selected: selectedOf(options), roots: trustRootsOf(options, context.terminal) },
+        context,
+      ),
     )
 }
 
@@ -119,12 +125,18 @@ async function printProof(id: string | undefined, options: Options, { terminal }
   const { selected, key, evidence, headers, sets } = options
   if ([id, selected, key, evidence, headers, sets].filter((each) => each !== undefined).length !== 1)
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
-  if (selected?.namespace?.endsWith('*'))
-    terminal.note('Note: one --namespace is a name, even with "*". For a pattern, use --namespaces.')
-  if (selected !== undefined && (options.from ?? options.to) !== undefined)
+  if (selected !== undefined && (options.from ?? options.to ?? options.since ?? options.until) !== undefined)
     return exportNamespace(selected, options, terminal)
   const proof = await fetchProof(id, options, await nodesFor(id, options, terminal))
-  terminal.print(JSON.stringify(proof))
+  const from = (selected ?? headers) === undefined ? undefined : options.height
+  const facts = {
+    ...(id !== undefined && { id: hashOf(id, 'id') }),
+    ...(key !== undefined && { key: hashOf(key, '--key') }),
+    ...(evidence !== undefined && { validator: evidence }),
+  }
+  // A later part of the set chain follows from sets that it does not contain.
+  const isPartial = sets === true && options.height !== undefined
+  terminal.print(asciiJson(isPartial ? proof : checkedProof(proof, { selected, from, facts }, options)))
   const end = newestHeaderOf(proof)?.height ?? 0
   const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
   if ((selected ?? headers) !== undefined && end < wanted)
@@ -147,53 +159,6 @@ async function nodesFor(
   return isOfOneBlock || nodes.length === 1 ? nodes : highestOf(await survey(httpOf(nodes))).nodes
 }
 
-/** A node limits the size of a proof, so a long range takes several. */
-async function exportNamespace(selected: Selected, options: Options, terminal: Terminal): Promise<void> {
-  const { to = 'latest' } = options
-  const first = options.from ?? options.height ?? 1
-  if (to !== 'latest' && to < first) throw new UsageError(`--to ${to} is before the first block, ${first}`)
-  const pinned = options.checkpoint === undefined ? 0 : heightOfCheckpoint(options.checkpoint)
-  const http = httpOf(nodesOf(options))
-  const { node, nodes, height, status } =
-    to === 'latest'
-      ? await findLatest(http, terminal, { height: pinned, source: 'the checkpoint' })
-      : highestOf(await survey(http))
-  const last = to === 'latest' ? height : to
-  const hint = await unreadyHint(node, async () => status)
-  if (Math.max(first, last) > height)
-    fail(`block ${Math.max(first, last)} is not final at ${node} yet${hint}`)
-  const client = new Client({ nodes, withSets: options.bare !== true })
-  terminal.endTornLine?.()
-  for (let from = first; from <= last; ) {
-    const to = (options.spans || selected.namespaces) && from <= pinned ? Math.min(pinned, last) : last
-    const proof = await namespaceProofOf(client, selected, { from, limit: to - from + 1 }, options)
-    const end = newestHeaderOf(proof)?.height ?? 0
-    from = end >= from ? end + 1 : fail(`${node} has no block ${from}`)
-    terminal.print(JSON.stringify(proof))
-  }
-  terminal.note(`Exported block ${first} to block ${last}${hint}.`)
-}
-
-/** The auditor checks the rest of the file. */
-function heightOfCheckpoint(path: string): number {
-  const text = readSentFile(path, 'proof')
-  const height = /"height"\s*:\s*(\d+)/.exec(text)?.[1]
-  if (height !== undefined && text.includes('/checkpoint"')) return Number(height)
-  throw new UsageError(`${path}: expected the output of "diseq checkpoint"`)
-}
-
-function namespaceProofOf(
-  client: Client,
-  { namespace, namespaces }: Selected,
-  { from, limit }: { readonly from: number; readonly limit: number },
-  { spans }: Options,
-): Promise<unknown> {
-  if (namespaces !== undefined) return client.selectionProof(namespaces, { from, to: from + limit - 1 })
-  return spans
-    ? client.spanProof(namespace, { from, to: from + limit - 1 })
-    : client.namespaceProof(namespace, { from, limit })
-}
-
 async function fetchProof(
   id: string | undefined,
   options: Options,
@@ -203,7 +168,7 @@ async function fetchProof(
   const node = nodes.join(', ')
   const client = new Client({
     ...atOnce(...nodes),
-    withSets: options.bare !== true,
+    withSets: needsSets(options),
   })
   if (id !== undefined) {
     const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })

@@ -2,6 +2,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client, type Usage } from '../../client/index.ts'
 import { type CommonOptions, type Context, integerOption, newCommand, timeOrDateOption } from '../command.ts'
+import { UsageError } from '../errors.ts'
+import { escapeName } from '../../client/core/names.ts'
+import { requirePatterns } from '../namespaces.ts'
 import { csvRow } from '../csv.ts'
 import { formatCount, formatText } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -28,7 +31,7 @@ export function addUsageCommand(program: Command, context: Context): void {
     .addOption(nodesOption())
     .option(
       '--namespace <name>',
-      "a namespace; a final * matches any rest; repeatable (default: the account's namespaces, or all)",
+      "a namespace; a final * matches any rest; repeatable (default with one node: the account's namespaces, or all)",
       collect,
     )
     .option('--prefix <text>', 'the namespaces that start with this; repeatable', collect)
@@ -55,23 +58,24 @@ function monthOption(text: string): NonNullable<Options['month']> {
 async function printUsage(options: Options, { terminal }: Context): Promise<void> {
   const { namespace = [], prefix = [], from, to } = options
   const { since, until } = options.month ?? options
-  const patterns = [...namespace, ...prefix.map((text) => `${text}*`)]
+  const patterns = [...namespace, ...prefix.map((text) => `${escapeName(text)}*`)]
+  requirePatterns('--namespace', patterns)
+  if (patterns.length === 0 && new Set(nodesOf(options)).size > 1)
+    throw new UsageError(
+      'with several nodes, pass --namespace ("*" for all), because the default depends on the accounts of the node that answers',
+    )
   const namespaces = patterns.length === 0 ? undefined : patterns
   const usage = await new Client({ nodes: nodesOf(options) }).usage({ namespaces, since, until, from, to })
   const lines = options.json ? [JSON.stringify(usage)] : options.csv ? csvOf(usage) : tableOf(usage)
   for (const line of lines) terminal.print(line)
-  if (usage.isPruned)
-    terminal.note(
-      `Incomplete: the blocks before ${usage.from} are pruned and not counted; use a node that keeps all blocks.`,
-    )
   if (usage.isOpen && (until ?? to) !== undefined)
     terminal.note(
       `The end of the period is not reached yet: the latest final block is ${usage.to}, and the figures may grow.`,
     )
 }
 
-function csvOf({ namespaces, from, to, isPruned, isOpen }: Usage): string[] {
-  const period = isPruned ? 'pruned' : isOpen ? 'open' : 'complete'
+function csvOf({ namespaces, from, to, isOpen }: Usage): string[] {
+  const period = isOpen ? 'open' : 'complete'
   return [
     'namespace,messages,bytes,from,to,period',
     ...namespaces.map(({ namespace, messages, bytes }) =>
@@ -80,7 +84,7 @@ function csvOf({ namespaces, from, to, isPruned, isOpen }: Usage): string[] {
   ]
 }
 
-function tableOf({ patterns, namespaces, total, from, to, isPruned, isOpen }: Usage): string[] {
+function tableOf({ patterns, namespaces, total, from, to, isOpen }: Usage): string[] {
   const rows = [
     { name: 'namespace', messages: 'messages', bytes: 'bytes' },
     ...[...namespaces, { namespace: 'total', ...total }].map(({ namespace, messages, bytes }) => ({
@@ -93,7 +97,7 @@ function tableOf({ patterns, namespaces, total, from, to, isPruned, isOpen }: Us
     rows.reduce((width, row) => Math.max(width, row[column].length), 0)
   const widths = { name: widthOf('name'), messages: widthOf('messages'), bytes: widthOf('bytes') }
   const blocks = from > to ? 'no blocks' : `blocks ${from} to ${to}`
-  const gaps = `${isPruned ? ', after pruned ones' : ''}${isOpen ? ', so far' : ''}`
+  const gaps = isOpen ? ', so far' : ''
   return [
     ...rows.map(({ name, messages, bytes }) =>
       [name.padEnd(widths.name), messages.padStart(widths.messages), bytes.padStart(widths.bytes)].join('  '),

@@ -1,5 +1,5 @@
 // `diseq verify`: verifies a proof offline, using only the genesis file.
-import { readFileSync } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import type { Command } from 'commander'
 import { wrongKindOf } from '../../home/sent-json.ts'
 import { originalJson } from '../../util/json.ts'
@@ -13,17 +13,18 @@ import {
   verifyProof,
   verifySpans,
 } from '../../proofs/index.ts'
+import { maxProofCharacters } from '../../proofs/json.ts'
 import { verifySelection } from '../../proofs/runs.ts'
 import { isOtherGenesis, refusalMessages } from '../../proofs/refusal-messages.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { exitCodes } from '../errors.ts'
 import { formatText } from '../format.ts'
-import { addSets, outgrownWarning, readTrust } from '../genesis-trust.ts'
-import { allOf } from '../text-lines.ts'
+import { addSets, outgrownWarning, readCheckpointTrust } from '../genesis-trust.ts'
 import { verdictJson, verdictLines } from './verify/verdict.ts'
 
 interface Options extends CommonOptions {
   readonly genesis: string
+  readonly checkpoint?: string
   readonly sets?: readonly string[]
   readonly spans?: true
 }
@@ -37,8 +38,12 @@ export function addVerifyCommand(program: Command, context: Context): void {
     .argument('<proof>', 'proof file, or "-" for standard input')
     .requiredOption('--genesis <file>', "the network's genesis file, from a trusted source")
     .option(
+      '--checkpoint <file>',
+      'also trust this block and its validators, from "diseq checkpoint" of a trusted source',
+    )
+    .option(
       '--sets <file>',
-      'a trusted checkpoint, or, for a bare proof, the validator set changes from "diseq proof --sets" (repeatable)',
+      'for a bare proof: the validator set changes from "diseq proof --sets" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
     .option('--spans', 'expect a span proof, from "diseq proof --spans"; without this option one is refused')
@@ -47,16 +52,12 @@ export function addVerifyCommand(program: Command, context: Context): void {
 
 async function verify(
   path: string,
-  { genesis, sets = [], spans, json }: Options,
+  { genesis, checkpoint, sets = [], spans, json }: Options,
   context: Context,
 ): Promise<void> {
   const { terminal } = context
-  const given = addSets(readTrust(genesis), sets)
-  if (given.checkpoint !== undefined)
-    terminal.note(
-      'diseq: --sets names a checkpoint, not a proof: the verdict holds only if you trust its source',
-    )
-  const proof = proofTextOf(path === '-' ? await allOf(terminal.input()) : readFileSync(path))
+  const given = addSets(readCheckpointTrust(genesis, checkpoint), sets)
+  const proof = await readProof(path === '-' ? terminal.input() : createReadStream(path))
   const carried = typeof proof === 'string' ? trustOfProof({ trust: given, proof }) : proof
   const trust = carried.ok ? carried.trust : given
   if (isOutgrown(trust)) terminal.note(`diseq: ${outgrownWarning}`)
@@ -96,9 +97,19 @@ function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; g
   return `${refusalMessages[reason]}${where}${remedy}`
 }
 
-function proofTextOf(bytes: Uint8Array): string | Refused {
-  const text = decodeText(bytes)
+/** Stops at the limit of a proof's size, which is twice as many bytes in UTF-16. */
+async function readProof(input: AsyncIterable<Uint8Array>): Promise<string | Refused> {
+  const tooLarge = malformed(`more than ${maxProofCharacters} characters`)
+  const chunks: Uint8Array[] = []
+  let sizeBytes = 0
+  for await (const chunk of input) {
+    sizeBytes += chunk.length
+    if (sizeBytes > 2 * maxProofCharacters + 2) return tooLarge
+    chunks.push(chunk)
+  }
+  const text = decodeText(Buffer.concat(chunks))
   if (!text.ok) return malformed(text.reason)
+  if (text.value.length > maxProofCharacters) return tooLarge
   if (/^\{"type":"diseq\/1\/(namespace|span|selection)-proof".*\}\s+\{"type"/s.test(text.value))
     return malformed('it holds several proofs; check an export with "diseq-verify audit"')
   const wrongKind = wrongKindOf(text.value, 'proof')

@@ -3,14 +3,13 @@ import { parseNode } from '../core/credentials.ts'
 import { requireDuration, timerMaxMs } from '../core/durations.ts'
 import { cancelled, deadlinePassed } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
-import { type OptionNames, only, warnOfUnknown } from '../core/option-names.ts'
-import { clientOptionNames } from '../core/options.ts'
+import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
+import { clientOptionNames, writtenHeightKey } from '../core/options.ts'
 import { childOf } from '../core/signals.ts'
-import { abandonSends, Client, type SendOptions } from '../client.ts'
+import { abandonSends, Client, type SendOptions, writtenHeightOf } from '../client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
-import { parseSenders, type Senders } from '../signing/senders.ts'
 import { VerifiedClient } from '../verified.ts'
 import { checkMessage, mapMessages } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
@@ -19,7 +18,6 @@ import type { Trust } from '../../proofs/index.ts'
 import { duplicateError, isDuplicateError } from '../writing/duplicates.ts'
 import { oneCallKey } from '../writing/options.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
-import { readFile } from './files.ts'
 import {
   type ConsumedItem,
   consumedOf,
@@ -32,7 +30,14 @@ import {
   type SignedMessage,
   sentOf,
 } from './messages.ts'
-import { type ConnectOptions, requireAtMostOne, requireTrust, type Settings, settingsOf } from './settings.ts'
+import {
+  type ConnectOptions,
+  requireAtMostOne,
+  requireTrust,
+  type Settings,
+  sendersIn,
+  settingsOf,
+} from './settings.ts'
 
 const limitNames: OptionNames<CallLimits> = { signal: true, timeoutMs: true }
 
@@ -65,7 +70,8 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   }
 
   get options(): FollowerOptions {
-    return this.#optionsFor('options')
+    // The settings of a consumer would be unknown options to the other clients.
+    return only(this.#optionsFor('options'), clientOptionNames)
   }
 
   async send(
@@ -149,7 +155,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const isList = Array.isArray(given)
     const messages = mapMessages(isList ? given : [given], outgoingOf)
     const deliveries = await this.#verify('checkDelivery', limits, (verified, signal) =>
-      checkDeliveries(verified, { ...this.options, signal }, messages),
+      checkDeliveries(verified, { ...this.#optionsFor('checkDelivery'), signal }, messages),
     )
     return isList ? deliveries : (deliveries[0] as Delivery)
   }
@@ -171,14 +177,12 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
         ...range,
         senders,
         signal: call.signal,
+        ...{ [writtenHeightKey]: writtenHeightOf(this.client) },
       }))
         yield consumedOf(item)
     } finally {
       call.abort()
     }
-    // A range that was cut short must not look complete.
-    if (closing.aborted && !range.signal?.aborted && (range.to ?? Infinity) !== Infinity)
-      throw cancelled(this.#node, closing)
   }
 
   updateTrust(limits: CallLimits = {}): Promise<Trust> {
@@ -186,7 +190,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   }
 
   async close(limits: CallLimits = {}): Promise<void> {
-    warnOfUnknown('close', limits, limitNames)
+    requireKnownOptions('close', limits, limitNames)
     this.#closing.abort(new Error('the connection was closed'))
     try {
       await this.client.flush(limits)
@@ -221,7 +225,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     limits: CallLimits,
     call: (verified: VerifiedClient, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    warnOfUnknown(user, limits, limitNames)
+    requireKnownOptions(user, limits, limitNames)
     this.#verified ??= new VerifiedClient(only(this.#optionsFor(user), clientOptionNames))
     const timeoutMs = requireDuration('timeoutMs', limits.timeoutMs ?? Infinity)
     const own = childOf(this.#closing.signal, limits.signal)
@@ -271,10 +275,4 @@ function idOf(message: string | { readonly id: string }): string {
   const hex = typeof id === 'string' ? id.trim().toLowerCase().replace(/^0x/, '') : ''
   if (/^[\da-f]{64}$/.test(hex)) return hex
   throw new TypeError('message: expected the result of send or sign, or an id of 64 hex digits')
-}
-
-function sendersIn(path: string | URL): Senders {
-  const senders = parseSenders(readFile('sendersFile', path))
-  if (senders.ok) return senders.value
-  throw new RangeError(`sendersFile ${path}: ${senders.reason}`)
 }

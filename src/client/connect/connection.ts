@@ -28,7 +28,7 @@ export interface SubmitOptions extends CallLimits {
 type FinalOptions = SubmitOptions & { readonly wait: 'final' }
 type Range = Pick<
   ConsumeOptions,
-  'cursor' | 'from' | 'since' | 'to' | 'senders' | 'signal' | 'onTrust' | 'onContact'
+  'cursor' | 'from' | 'since' | 'to' | 'until' | 'senders' | 'signal' | 'onTrust' | 'onContact'
 >
 
 export type ConsumerOptions = Range & { readonly sendersFile?: string | URL | undefined } & (
@@ -82,8 +82,8 @@ export interface Connection {
   checkDelivery(message: MessageInput, options?: CallLimits): Promise<Delivery>
   /** The same for several messages. Those of one namespace share a search of the blocks. */
   checkDelivery(messages: readonly MessageInput[], options?: CallLimits): Promise<Delivery[]>
-  /** Yields the verified items of `namespace` or `namespaces`. It takes `cursor`, `from`, `since`, `to`, `senders` (or
-   *  `sendersFile`), `signal`, `onTrust` and `onContact` of [ConsumeOptions](#consumeoptions), and throws as
+  /** Yields the verified items of `namespace` or `namespaces`. It takes `cursor`, `from`, `since`, `to`, `until`, `senders` (or
+   *  `sendersFile`, which is reread for each page), `signal`, `onTrust` and `onContact` of [ConsumeOptions](#consumeoptions), and throws as
    *  `consume` does. */
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */

@@ -27,6 +27,19 @@ export function isRegularFile(option: string, path: Path): boolean {
   return fileSystem(option).statSync(path).isFile()
 }
 
+/** Parses a file now, and returns a function that gives its current value. That function throws if an edit has made the
+ *  file invalid, because the previous value may have a key that the edit revokes. */
+export function reloading<T>(path: Path, read: () => string, parse: (text: string) => T): () => T {
+  let text = read()
+  let value = parse(text)
+  const isRereadable = isRegularFile(String(path), path)
+  return () => {
+    const current = isRereadable ? read() : text
+    if (current !== text) [text, value] = [current, parse(current)]
+    return value
+  }
+}
+
 interface FileSystem {
   readFileSync(path: Path): Uint8Array
   statSync(path: Path): { isFile(): boolean }

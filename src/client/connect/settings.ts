@@ -1,9 +1,10 @@
 // The options of `connect`, and how they become those of `client` and `light`.
 import { type NodeAddress, parseNode, prefixOf, withoutCredentials } from '../core/credentials.ts'
-import { type OptionNames, only, warnOfUnknown } from '../core/option-names.ts'
+import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
 import { parseTokenFile } from '../core/token-file.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { TokenSource } from '../core/rotating-token.ts'
+import { parseSenders, type Senders } from '../signing/senders.ts'
 import { parseSenderKey } from '../signing/key-files.ts'
 import { decodeText } from '../../codec/index.ts'
 import type { FollowerOptions } from '../consumer/index.ts'
@@ -11,7 +12,7 @@ import { followerOptionNames } from '../consumer/options.ts'
 import { type Trust, trustCheckpoint, trustGenesis } from '../../proofs/index.ts'
 import { originalJson } from '../../util/json.ts'
 import { warnOnce } from '../../util/warn-once.ts'
-import { isRegularFile, type Path, readFile, readText } from './files.ts'
+import { isRegularFile, type Path, readFile, readText, reloading } from './files.ts'
 
 export interface ConnectOptions extends Omit<FollowerOptions, 'nodes' | 'trust'> {
   /** One or more nodes: each a URL, which may contain `user:password@`, or `{ url, token }`. */
@@ -57,7 +58,7 @@ const optionNames: OptionNames<ConnectOptions> = {
 
 /** @throws TypeError, RangeError, or the error of reading a file. */
 export function settingsOf(given: ConnectOptions): Settings {
-  warnOfUnknown('connect', given, optionNames)
+  requireKnownOptions('connect', given, optionNames)
   requireAtMostOne(given, ['genesisFile', 'genesis', 'trust'])
   requireAtMostOne(given, ['checkpointFile', 'checkpoint'])
   requireAtMostOne(given, ['tokenFile', 'token'])
@@ -124,6 +125,16 @@ function senderOf({ keyFile, sender }: ConnectOptions): MessageSender | undefine
   const key = parseSenderKey(readFile('keyFile', keyFile))
   if (key.ok) return key.value
   throw new RangeError(`keyFile ${keyFile} ${key.reason}: expected a file from "diseq sender-key"`)
+}
+
+/** The option `sendersFile`. @throws RangeError, or the error of reading the file. */
+export function sendersIn(path: Path): () => Senders {
+  const parse = (text: string) => {
+    const senders = parseSenders(text)
+    if (senders.ok) return senders.value
+    throw new RangeError(`sendersFile ${path}: ${senders.reason}`)
+  }
+  return reloading(path, () => readText('sendersFile', path), parse)
 }
 
 function nodesOf({ nodes: given, tokenFile, token }: ConnectOptions): readonly NodeAddress[] {

@@ -1,7 +1,8 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
-import { ClientError, isPruned } from '../core/errors.ts'
+import { ClientError, cancelled, isPruned } from '../core/errors.ts'
+import { parseNode } from '../core/credentials.ts'
 import { guarded } from '../core/iteration.ts'
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
+import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
 import { warn } from '../core/reports.ts'
 import { timeOf } from '../reading/stream-options.ts'
 import { type SenderVerdict, verifySignedMessages } from '../signing/sender-verdict.ts'
@@ -20,9 +21,10 @@ import { cursorSince, firstPosition } from './start.ts'
 import { type FollowerOptions, followerOptionNames } from './options.ts'
 import { type Page, stepsAfter } from './pages.ts'
 import { typoWarnings } from './typos.ts'
+import { firstBlockAt } from './until.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
-  /** The namespace to read. A `*` in it is an ordinary character. */
+  /** The namespace to read. Write a `*` or a comma in its name as `[*]` or `[,]`. */
   readonly namespace: string
   /** Resumes after the item that had this cursor, given as text or parsed. */
   readonly cursor?: Cursor | string | null | undefined
@@ -34,9 +36,13 @@ export interface ConsumeOptions extends FollowerOptions {
   /** Ends after this block, or after the `'latest'` that any node can prove at the start. By default it waits for new
    *  blocks indefinitely. */
   readonly to?: number | 'latest' | undefined
-  /** A list of senders, as text, bytes or from `parseSenders`. All other messages become `skipped` items. */
-  readonly senders?: Senders | string | Uint8Array | undefined
-  /** Ends the iteration without an error, also before `to`. */
+  /** Instead of `to`: ends before the first block at or after this time. That block proves the end, so the consumer throws
+   *  a ClientError `busy` if there is none yet. */
+  readonly until?: Date | number | string | undefined
+  /** A list of senders, as text, bytes or from `parseSenders`. All other messages become `skipped` items. A function is
+   *  called for each page, and returns the current list from `parseSenders`. */
+  readonly senders?: Senders | string | Uint8Array | (() => Senders) | undefined
+  /** Ends the iteration. Before the end of a range with `to` or `until`, it throws a ClientError `aborted`. */
   readonly signal?: AbortSignal | undefined
   /** Called before the items of each page with the validator sets proven so far, for `isOutgrown`. */
   readonly onTrust?: (trust: Trust) => void
@@ -114,7 +120,7 @@ export interface ProgressItem {
   /** That block's time, in milliseconds since the Unix epoch. */
   readonly time: number
   /** How many later blocks the nodes have, or are catching up to. It is 0 when the consumer has caught up with all that
-   *  respond; before that, nodes of release 0.4.0 leave it out. */
+   *  respond, and absent if no node has reported its height. */
   readonly lag?: number
   /** Resumes after that block. */
   readonly cursor: Cursor
@@ -145,6 +151,7 @@ const optionNames: OptionNames<ConsumeOptions & SelectionOptions> = {
   from: true,
   since: true,
   to: true,
+  until: true,
   senders: true,
   signal: true,
   onTrust: true,
@@ -154,51 +161,76 @@ const optionNames: OptionNames<ConsumeOptions & SelectionOptions> = {
 /** Yields every message of a namespace, or of several, in the chain's order, verified and without gaps. A program that
  *  stores each item's cursor in the same transaction as its effects processes every message exactly once. Retries
  *  indefinitely while nodes are down.
- *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
- *  chain, denies access, is too old for `namespaces`, or sends only invalid proofs for 30 s; with `to: 'latest'`, also
+ *  @throws TypeError, RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
+ *  chain, denies access, or sends only invalid proofs for 30 s; with `to: 'latest'`, also
  *  if none responds, or all are behind the cursor or the checkpoint. */
 export function consume(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
-  return guarded(readItems(options), options)
+  return guarded(readItems(options))
 }
 
 async function* readItems(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
+  requireKnownOptions('consume', options, optionNames)
+  const { nodes, signal } = options
+  const to = await lastBlockOf(options)
+  const isWhole = yield* readUntilAborted({ ...options, to })
+  if (!isWhole && to !== Infinity) throw cancelled(parseNode(nodes[0] ?? '').url, signal)
+}
+
+/** The option `to`, or the height that `until` stands for. @throws RangeError, ClientError */
+async function lastBlockOf(options: ConsumeOptions | SelectionOptions): Promise<number | 'latest'> {
+  const { to } = options
+  const until = timeOf(options.until, 'until')
+  if (until === undefined) return to ?? Infinity
+  if (to !== undefined) throw new RangeError('until: give either this option or to')
+  if (until < (timeOf(options.since) ?? 0)) throw new RangeError('until: it is before since')
+  return (await firstBlockAt(options, subjectOf(options), until)).height - 1
+}
+
+/** @returns whether it has read the whole range. */
+async function* readUntilAborted(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, boolean> {
   const { trust, from = 1, to = Infinity, signal } = options
-  warnOfUnknown('consume', options, optionNames)
   const subject = subjectOf(options)
   requireEnd(to)
   const senders = sendersOf(options.senders)
   const stored = options.cursor ?? undefined
-  const since = Math.ceil((stored === undefined && timeOf(options.since)) || 0)
+  const since = sinceOf(options)
   const position =
     stored === undefined
       ? await firstPosition(options, { from, since }, (height) => startOf(trust, subject, height))
       : positionOf(trust, subject, stored)
-  if (position === undefined) return
+  if (position === undefined) return false
   let cursor = withPin({ since, ...position.cursor }, position.cursor.pin)
   // Such a start may be later at the next run, so the caller needs a cursor even if the range is empty.
   const needsCursor = stored === undefined && (from === 'latest' || since > 0)
   let isFirst = true
   try {
-    for await (const { page, lag } of stepsAfter(position, { ...options, to }, needsCursor)) {
+    for await (const { page, lag, isLast } of stepsAfter(position, { ...options, to }, needsCursor)) {
       if (isFirst) warnOfTypos(cursor, page, options)
       isFirst = false
       if (page !== undefined) {
         options.onTrust?.(page.trust)
         cursor = cursorSince(cursor, page)
-        for (const item of itemsOf(page, cursor, senders)) {
-          if (signal?.aborted) return
+        for (const item of itemsOf(page, cursor, senders())) {
+          if (signal?.aborted) return false
           cursor = item.cursor
           yield item
         }
         cursor = cursorAfter(page, cursor)
       }
       const progress = progressAt(cursor, await lag())
-      if (signal?.aborted) return
+      if (signal?.aborted) return false
       if (!isBeforeStart(cursor, since)) yield progress
+      if (isLast) return true
     }
+    return !signal?.aborted
   } catch (error) {
     throw errorAt(cursor, error)
   }
+}
+
+/** A stored cursor overrides `since`. @throws RangeError */
+function sinceOf({ cursor, since }: Pick<ConsumeOptions, 'cursor' | 'since'>): number {
+  return cursor === undefined || cursor === null ? Math.ceil(timeOf(since) ?? 0) : 0
 }
 
 function warnOfTypos(cursor: Cursor, page: Page | undefined, { onFailure = warn }: FollowerOptions): void {
@@ -299,8 +331,15 @@ function itemOf(
 }
 
 /** Only a missing option turns the filter off. @throws RangeError */
-function sendersOf(given: ConsumeOptions['senders']): Senders | undefined {
-  if (given === undefined || given instanceof Map) return given
+function sendersOf(given: ConsumeOptions['senders']): () => Senders | undefined {
+  if (given === undefined) return () => undefined
+  if (typeof given === 'function') return () => listOf(given())
+  const list = listOf(given)
+  return () => list
+}
+
+function listOf(given: Senders | string | Uint8Array): Senders {
+  if (given instanceof Map) return given
   if (typeof given !== 'string' && !isBytes(given))
     throw new RangeError("senders: expected a list's text or bytes, or the value from parseSenders")
   const senders = parseSenders(given)

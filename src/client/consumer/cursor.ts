@@ -1,5 +1,6 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
 import { isHexOf, maxNamespaceBytes, setOfGenesis, toBase64 } from '../../codec/index.ts'
+import { nameOf, unescapePatterns } from '../core/names.ts'
 import type { KnownBlock } from '../reading/latest.ts'
 import {
   type CheckpointJson,
@@ -39,20 +40,25 @@ export interface Cursor {
 /** What a consumer reads. */
 export type Subject = Pick<Cursor, 'namespace' | 'namespaces'>
 
-/** A selection of one exact name is that namespace, so that older nodes can serve it. @throws RangeError */
+/** What the options `namespace` and `namespaces` select. @throws RangeError */
 export function subjectOf(given: { readonly namespace?: unknown; readonly namespaces?: unknown }): Subject {
   const { namespace, namespaces } = given
   if (namespaces !== undefined) {
     if (namespace !== undefined) throw new RangeError('namespaces: give either this option or namespace')
-    const selection = selectionOf(namespaces)
-    const [first, second] = selection
-    return first?.isPrefix === false && second === undefined
-      ? { namespace: first.stem }
-      : { namespace: '', namespaces: textsOf(selection) }
+    return subjectOfSelection(unescapePatterns(namespaces as readonly string[]))
   }
-  const isText = typeof namespace === 'string' && namespace !== '' && namespace.isWellFormed()
-  if (isText && new TextEncoder().encode(namespace).length <= maxNamespaceBytes) return { namespace }
+  const name = typeof namespace === 'string' && namespace.isWellFormed() ? nameOf(namespace) : ''
+  if (name !== '' && new TextEncoder().encode(name).length <= maxNamespaceBytes) return { namespace: name }
   throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+}
+
+/** A selection of one exact name is that namespace. @param texts as cursors and proofs spell them. @throws RangeError */
+export function subjectOfSelection(texts: readonly string[]): Subject {
+  const selection = selectionOf(texts)
+  const [first, second] = selection
+  return first?.isPrefix === false && second === undefined
+    ? { namespace: first.stem }
+    : { namespace: '', namespaces: textsOf(selection) }
 }
 
 function describeSubject({ namespace, namespaces }: Subject): string {

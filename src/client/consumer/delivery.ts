@@ -1,6 +1,7 @@
 // Decides from proofs alone what has become of a signed message, so that its sender knows whether to send it again, to sign it
 // again, or neither (protocol N9). python/diseq/_delivery.py has the same rules.
 import { cancelled, isPruned } from '../core/errors.ts'
+import { escapeName } from '../core/names.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks, verifySignedMessage } from '../signing/sender-verdict.ts'
 import type { VerifiedClient } from '../verified.ts'
@@ -21,6 +22,7 @@ type Found = Map<string, Pick<MessageItem, 'height' | 'index'>>
 
 interface Signed {
   readonly id: MessageId
+  /** As a reader spells it. */
   readonly namespace: string
   readonly expiresAt: number
 }
@@ -79,7 +81,6 @@ export async function checkDeliveries(
       to < from
         ? new Map()
         : await searchBlocks(consume({ ...options, namespace, from, to }), idsOf(shared), to)
-    // A consumer ends without an error when its signal aborts.
     if (result === undefined || signal.aborted) throw cancelled(verified.nodes[0] ?? '', signal)
     // A later window needs a search of its own if this one met pruned blocks, or ended at a copy before that window.
     const isJudged = (each: Signed) =>
@@ -118,7 +119,7 @@ function signedOf({ trust }: VerifiedClient, message: OutgoingMessage): Signed {
   const [id, fields] = [idOf(message), { data, namespace, timestamp, expiresAt } as Message]
   if (id === undefined || !verifySignedMessage({ trust, message: fields, height: expiresAt }).ok)
     throw new RangeError('message: it is not signed, has changed since, or was signed for another network')
-  return { id, namespace, expiresAt }
+  return { id, namespace: escapeName(namespace), expiresAt }
 }
 
 /** The positions that nodes prove for single messages, which is much cheaper than reading thousands of blocks. */

@@ -2,7 +2,8 @@
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
-import { warnOfUnknown } from '../core/option-names.ts'
+import { requireKnownOptions } from '../core/option-names.ts'
+import { nameOf } from '../core/names.ts'
 import { forNode, type OneNode } from '../core/options.ts'
 import { type Cancellable, withSignal, requireNotAborted } from '../core/retries.ts'
 import { fetchHeaders, fetchNamespace } from '../verifying/fetch-proof.ts'
@@ -42,7 +43,7 @@ export class LightClient {
   #tip: TrustedBlock
 
   constructor({ checkpoint, ...options }: LightClientOptions) {
-    warnOfUnknown('LightClient', options, followerOptionNames)
+    requireKnownOptions('LightClient', options, followerOptionNames)
     const { trust, timeoutMs = 10_000, pollMs = 1_000 } = options
     this.#fetcher = new PageFetcher({ ...options, timeoutMs, pollMs })
     this.#tip = checkpoint ?? trust.checkpoint ?? genesisBlock(trust)
@@ -84,7 +85,7 @@ export class LightClient {
    *  without messages, except the last. */
   async nextMessages(namespace: string, call?: Cancellable): Promise<readonly SpanBlock[]> {
     const { sets, pageBlocks } = this.#fetcher
-    const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
+    const query = { ...this.#range(), namespace: nameOf(namespace), to: Infinity, pageBlocks }
     const page = await this.#fetcher.next((context) => readPage(context, sets, query), this.#tip, call)
     this.#tip = page?.last ?? this.#tip
     return page?.blocks ?? []
@@ -120,7 +121,7 @@ export class LightClient {
   }
 
   async #blocks(context: OneNode, namespace: string) {
-    const page = await fetchNamespace(context, this.#fetcher.sets, namespace, this.#range())
+    const page = await fetchNamespace(context, this.#fetcher.sets, nameOf(namespace), this.#range())
     return page && { ...page, headers: page.blocks }
   }
 

@@ -1,6 +1,5 @@
 // Makes the requests of a reader that follows the chain: sizes its pages to the line, has the node wait for the next block,
 // and fetches the next page while this one is verified. None of this affects what the reader accepts.
-import { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
@@ -11,10 +10,6 @@ import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 /** The first page is small, so that its first item comes early. Later ones take about `pageMs` to download. */
 const pageBytes = { min: 64 * 1024, max: 1024 * 1024 } as const
 const pageMs = 2_000
-/** A node of release 0.3.0 limits a page only by its number of blocks, which grows by at most this factor. */
-const growthMax = 8
-/** After this time, such a node may have been upgraded. */
-const olderNodeMs = 600_000
 /** Only a large page that took less than this is followed at once by a request for the next. On a slow line that gains
  *  nothing, and wastes more if the reader stops. */
 const quickMs = 250
@@ -48,10 +43,7 @@ interface Manner {
 export class PageRequests {
   readonly #to: number
   readonly #signal: AbortSignal
-  /** When each node refused the parameters that release 0.3.0 lacks. */
-  readonly #refusedAtMs = new Map<string, number>()
   #maxBytes: number = pageBytes.min
-  #maxBlocks = 1
   #ahead: Download | undefined
 
   /** @param to the reader's last block. @param signal aborts when the reader ends. */
@@ -75,7 +67,7 @@ export class PageRequests {
     const page = await download.page.finally(() => context.signal?.removeEventListener('abort', cancel))
     const last = newestHeaderOf(page.reply.body)?.height ?? 0
     if (last < range.from) return page.reply
-    this.#resize(page, last - range.from + 1)
+    this.#resize(page)
     if (page.sizeBytes >= pageBytes.min && page.transferMs < quickMs && last < this.#to && isStaying()) {
       this.#ahead?.controller.abort()
       this.#ahead = this.#start(context, { ...range, from: last + 1 }, waitMs)
@@ -118,31 +110,14 @@ export class PageRequests {
     return download
   }
 
-  async #ask(context: OneNode, { from, pathsOf, hasMessages }: RangeRequest, waitMs: number): Promise<Reply> {
-    const { node } = context
-    if (performance.now() - (this.#refusedAtMs.get(node) ?? -Infinity) >= olderNodeMs) {
-      const paths = pathsOf(from, this.#to)
-      const query = hasMessages ? `&maxBytes=${this.#maxBytes}` : ''
-      try {
-        return await requestJson(context, { ...paths, path: paths.path + query, waitMs: waitMs || undefined })
-      } catch (error) {
-        if (!(error instanceof ClientError) || error.status !== 400 || (query === '' && waitMs === 0))
-          throw error
-        this.#refusedAtMs.set(node, performance.now())
-      }
-    }
-    return requestJson(
-      context,
-      pathsOf(from, Math.min(this.#to, hasMessages ? from + this.#maxBlocks - 1 : Infinity)),
-    )
+  #ask(context: OneNode, { from, pathsOf, hasMessages }: RangeRequest, waitMs: number): Promise<Reply> {
+    const path = pathsOf(from, this.#to).path + (hasMessages ? `&maxBytes=${this.#maxBytes}` : '')
+    return requestJson(context, { path, waitMs: waitMs || undefined })
   }
 
-  #resize({ sizeBytes, transferMs }: Page, blockCount: number): void {
+  #resize({ sizeBytes, transferMs }: Page): void {
     const wantedBytes = Math.min(Math.max((sizeBytes * pageMs) / transferMs, pageBytes.min), pageBytes.max)
     // A small page arrives in one burst, which says nothing about the line.
     if (sizeBytes >= pageBytes.min / 2) this.#maxBytes = Math.round(wantedBytes)
-    const fitting = Math.floor(blockCount * Math.min(growthMax, this.#maxBytes / sizeBytes))
-    // A page that ends at the latest block is no reason for shorter ones.
-    this.#maxBlocks = Math.max(1, fitting, sizeBytes < this.#maxBytes ? this.#maxBlocks : 0)
   }
 }

@@ -1,7 +1,7 @@
 // The verified pages of a namespace or a selection after a cursor (protocol N3 and N4). `readPage` alone knows which
 // proofs they are made of.
 import { hedgeMs } from '../core/endpoints.ts'
-import { Busy, ClientError, isPermanent, isPruned, TooOld, worstOf } from '../core/errors.ts'
+import { Busy, ClientError, isPermanent, isPruned, worstOf } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { pausedMs, retry } from '../core/retries.ts'
 import { sleep } from '../core/signals.ts'
@@ -33,7 +33,7 @@ export interface Page extends Headers {
   readonly last: TrustedBlock
   /** Has the validator set after each block of the page. */
   readonly trust: Trust
-  /** How many later blocks its node had, unless that is too old to say. */
+  /** How many later blocks its node had, unless a proxy has dropped that header. */
   readonly lag: number | undefined
 }
 
@@ -122,6 +122,8 @@ interface Step {
   readonly page: Page | undefined
   /** How many blocks are left after it. This may ask the other nodes, so call it after the page's messages. */
   readonly lag: () => Promise<number | undefined> | number | undefined
+  /** Whether the range ends with this step. */
+  readonly isLast?: boolean
 }
 
 type ReaderOptions = FollowerOptions & {
@@ -152,7 +154,8 @@ export async function* stepsAfter(
     options.to === 'latest' ? await latestHeight({ ...fetcher.context, signal }, anchor, known) : options.to
   if (cursor.next.height > to) {
     const isLatest = options.from === 'latest' || options.to === 'latest'
-    if (needsStep && !signal?.aborted) yield { page: undefined, lag: () => (isLatest ? 0 : undefined) }
+    if (needsStep && !signal?.aborted)
+      yield { page: undefined, lag: () => (isLatest ? 0 : undefined), isLast: true }
     return
   }
   if (isAfter(cursor, checkpoint)) await requireDescent(fetcher, options.trust, own, reading)
@@ -195,8 +198,9 @@ export async function* stepsAfter(
         if (left !== undefined) yield { page, lag: () => left }
         continue
       }
-      yield { page, lag: () => lag.afterPage({ trust: page.trust, block: page.last }, page.lag) }
-      if (page.last.height === to) return
+      const isLast = page.last.height === to
+      yield { page, lag: () => lag.afterPage({ trust: page.trust, block: page.last }, page.lag), isLast }
+      if (isLast) return
       query = after(query, page.last)
     }
 }
@@ -344,10 +348,9 @@ const invalidMaxMs = 30_000
 /** Gives up only if no node can help, so that one faulty node cannot stop a consumer while the others are down. */
 function giveUpOf({ now, endpoints }: CallContext): GiveUp {
   let sinceMs: number | undefined
-  // Another node behind the same address may have the block, or a later release.
+  // Another node behind the same address may have the block.
   const isFinal = (error: ClientError) =>
-    isPermanent(error) &&
-    !((isPruned(error) || error instanceof TooOld) && endpoints.balancers.isBalanced(error.node))
+    isPermanent(error) && !(isPruned(error) && endpoints.balancers.isBalanced(error.node))
   return (errors) => {
     const isHopeless = (error: ClientError) =>
       isPermanent(error) || error.code === 'refused' || error.code === 'bad-proof'

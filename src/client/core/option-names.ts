@@ -1,19 +1,18 @@
-// Warns of options that have no effect. A misspelled one, or one that belongs to another function, would otherwise leave its
-// default in force unnoticed. It is no error, because released programs may pass such options.
-import { warnOnce } from '../../util/warn-once.ts'
+// Refuses unknown options. A misspelled one, or one that belongs to another function, would otherwise leave its default in
+// force unnoticed.
 
 /** The names of a type's options. The compiler checks that none is missing. */
 export type OptionNames<T> = Readonly<Record<keyof T, true>>
 
-/** @param caller as the user knows it, such as `consume`. */
-export function warnOfUnknown(caller: string, options: object, known: object): void {
+/** @param caller as the user knows it, such as `consume`. @throws TypeError */
+export function requireKnownOptions(caller: string, options: object, known: object): void {
   for (const name in options)
     if (!Object.hasOwn(known, name) && (options as Record<string, unknown>)[name] !== undefined)
-      warnOnce(`${caller} has no option ${JSON.stringify(name)}, and ignores it`)
+      throw new TypeError(`${caller} has no option ${JSON.stringify(name)}; correct its name, or remove it`)
 }
 
 /** Returns the options whose names are in `known`. A function that passes its options on uses this to drop its own,
- *  which the receiver would warn of as unknown. */
+ *  which the receiver would refuse. */
 export function only<T extends object, K extends string>(
   options: T,
   known: Readonly<Record<K, true>>,

@@ -94,6 +94,9 @@ export const clientOptionNames: OptionNames<ClientOptions> = {
   now: true,
 }
 
+/** An internal option: the `writtenHeight` of the connection that a consumer belongs to. */
+export const writtenHeightKey = Symbol('writtenHeight')
+
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for any other invalid option. */
 export function callContextOf(options: ClientOptions): CallContext {
   const { fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000, catchUpTimeoutMs } = options
@@ -105,6 +108,8 @@ export function callContextOf(options: ClientOptions): CallContext {
   const parsed = options.nodes.map(parseNode)
   const nodes = parsed.map(({ url }) => url.replace(/\/+$/, ''))
   const reports = new FailureReports(options.onFailure)
+  const endpoints = new Endpoints(nodes, genesisHashOf(options), reports)
+  endpoints.writtenHeight = Reflect.get(options, writtenHeightKey) ?? 0
   return {
     nodes,
     fetch: withCredentials(fetch ?? ((input, init) => globalThis.fetch(input, init)), parsed, reports),
@@ -114,7 +119,7 @@ export function callContextOf(options: ClientOptions): CallContext {
       catchUpTimeoutMs === undefined ? undefined : requireDuration('catchUpTimeoutMs', catchUpTimeoutMs),
     sleep: options.sleep ?? sleep,
     now: options.now ?? (() => performance.now()),
-    endpoints: new Endpoints(nodes, genesisHashOf(options), reports),
+    endpoints,
   }
 }
 

@@ -57,7 +57,11 @@ export class Coverage {
   /** The first answer that covers the range, or failing that a partial one. Waits for nodes that are behind.
    *  @throws ClientError `busy` if they stay behind, or the error of a node if none answers. */
   async first<T>(ask: (context: OneNode) => Promise<Candidate<T>>, bounds: Bounds = {}): Promise<T> {
-    this.#seen.height = Math.max(this.#seen.height, bounds.reached ?? 0)
+    this.#seen.height = Math.max(
+      this.#seen.height,
+      bounds.reached ?? 0,
+      this.#context.endpoints.writtenHeight,
+    )
     const { node, candidate, answer } = await untilCaughtUp(this.#context, () => this.#round(ask, bounds))
     const { firstHeight = Infinity, height } = candidate
     this.#seen = {

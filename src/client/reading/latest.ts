@@ -175,7 +175,9 @@ export function latestOf(
 ): Promise<Latest> {
   return untilCaughtUp(context, async () => {
     const latest = highestOf(await ask(context))
-    const shortfall = catchUp.shortfallOf(latest.reports) ?? lacking(latest, known)
+    const written = { height: context.endpoints.writtenHeight, source: "this client's last write" }
+    const shortfall =
+      catchUp.shortfallOf(latest.reports) ?? lacking(latest, known) ?? lacking(latest, written)
     if (shortfall !== undefined) throw shortfall
     return latest
   })

@@ -1,23 +1,27 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from '../../codec/index.ts'
 import type { LogMessage, LogPage, MessageJson, NamespaceList } from '../../types/index.ts'
+import { cancelled } from '../core/errors.ts'
+import { nameOf } from '../core/names.ts'
 import { bodyOf } from '../core/exchange.ts'
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
+import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { limitText } from '../json/paths.ts'
+import { timeOf } from './stream-options.ts'
 import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
 
 export interface ReadOptions {
-  /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that any node retains, or the
-   *  newest with `order: 'desc'`. */
+  /** Where to start: a height, or a position such as `'12/3'`. By default block 1, or the newest with `order: 'desc'`.
+   *  `'oldest'` skips the blocks that all responding nodes have pruned. */
   readonly from?: number | string | undefined
   /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. Pass it with every page, because
    *  `next` may be before it. */
   readonly since?: Date | number | undefined
-  /** The last block to read. The read fails if no node has it. */
-  readonly to?: number | undefined
+  /** The last block to read. The read fails if no node has it. With `order: 'desc'` the default is block 1, and `'oldest'`
+   *  ends at the blocks that all responding nodes have pruned. */
+  readonly to?: number | 'oldest' | undefined
   /** Oldest first (the default), or newest first. */
   readonly order?: 'asc' | 'desc' | undefined
   /** Messages per request, at most 1,000. */
@@ -46,8 +50,9 @@ const optionNames: OptionNames<ReadOptions & Cancellable> = {
 }
 
 export function readPage(context: CallContext, namespace: string, options: ReadOptions): Promise<LogPage> {
-  warnOfUnknown('readPage', options, optionNames)
-  return new Coverage(context).first((node) => askPage(node, namespace, options), boundsOf(options))
+  const name = nameOf(namespace)
+  requireOptions('readPage', options)
+  return new Coverage(context).first((node) => askPage(node, name, options), boundsOf(options))
 }
 
 export async function* readLog(
@@ -55,23 +60,32 @@ export async function* readLog(
   namespace: string,
   options: ReadOptions & { readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<LogMessage, void> {
-  warnOfUnknown('read', options, optionNames)
+  const name = nameOf(namespace)
+  requireOptions('read', options)
   const { signal, limit = 1_000 } = options
   const coverage = new Coverage({ ...context, signal })
+  const requireNotAborted = () => {
+    if (signal?.aborted) throw cancelled(context.nodes[0] ?? '', signal)
+  }
   let page: LogPage | undefined
-  while (page?.isEnd !== true && signal?.aborted !== true) {
+  while (page?.isEnd !== true) {
+    requireNotAborted()
     const query: ReadOptions = { ...options, from: page?.next ?? options.from, limit }
-    try {
-      page = await coverage.first((node) => askPage(node, namespace, query), boundsOf(query))
-    } catch (error) {
-      if (signal?.aborted) return
-      throw error
-    }
+    page = await coverage.first((node) => askPage(node, name, query), boundsOf(query))
     for (const message of page.messages) {
-      if (signal?.aborted) return
+      requireNotAborted()
       yield message
     }
   }
+}
+
+/** @throws TypeError, RangeError */
+function requireOptions(caller: string, options: ReadOptions): void {
+  requireKnownOptions(caller, options, optionNames)
+  timeOf(options.since)
+  const end = options.order === 'desc' ? 'from' : 'to'
+  if (options[end] === 'oldest')
+    throw new RangeError(`${end}: 'oldest' is the start of an ascending read, or the end of a descending one`)
 }
 
 function boundsOf({ from, to, order }: ReadOptions): Bounds {
@@ -85,7 +99,7 @@ function boundsOf({ from, to, order }: ReadOptions): Bounds {
 }
 
 function positionOf(from: ReadOptions['from']): { readonly height?: number; readonly index: number } {
-  if (from === undefined) return { index: 0 }
+  if (from === undefined || from === 'oldest') return { index: 0 }
   const [height, index = 0] = String(from).split('/')
   return { height: Number(height), index: Number(index) }
 }
@@ -97,9 +111,9 @@ async function askPage(
 ): Promise<Candidate<LogPage>> {
   const query = {
     namespace,
-    from,
-    since: since?.valueOf(),
-    to: to === Infinity ? undefined : to,
+    from: from === 'oldest' ? undefined : (from ?? (order !== 'desc' && since === undefined ? 1 : undefined)),
+    since: timeOf(since),
+    to: to === Infinity || to === 'oldest' ? undefined : to,
     order,
     limit,
   }
@@ -108,8 +122,8 @@ async function askPage(
   const messages = json.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
   const answer = { ...json, messages, genesisHash: reply.genesisHash }
   const { firstHeight, height, isEnd } = answer
-  // A node refuses a start or a time that it has pruned, so only the default start needs a check.
-  const isFromOldest = (order === 'desc' ? query.to : from) === undefined && since === undefined
+  // A node refuses a start or a time that it has pruned, so only an open end needs a check.
+  const isFromOldest = (order === 'desc' ? query.to : query.from) === undefined && since === undefined
   const reaches = {
     oldest: isFromOldest && (order !== 'desc' || isEnd),
     newest: order === 'desc' || isEnd,
@@ -121,7 +135,11 @@ async function askPage(
       ? ({ lacks: 'oldest', answer: { ...answer, isEnd: false, next: String(firstHeight - 1) } } as const)
       : ({ lacks: 'newest', answer: { ...answer, isEnd: false } } as const)
   const advances = order === 'desc' || height >= (positionOf(from).height ?? 1)
-  return { answer, firstHeight, height, notReady: reply.notReady, ends, partial: advances ? rest : undefined }
+  const basis = { firstHeight, height, notReady: reply.notReady }
+  // A descending read goes on into the pruned blocks, where it fails unless another node has them.
+  if (order === 'desc' && reaches.oldest && firstHeight > 1 && to !== 'oldest')
+    return { ...basis, answer: rest.answer, ends: ['newest'] }
+  return { ...basis, answer, ends, partial: advances ? rest : undefined }
 }
 
 export function listNamespaces(

@@ -24,11 +24,11 @@ export type StreamUpdate =
   | { readonly kind: 'position'; readonly height: number }
   | { readonly kind: 'block'; readonly block: FollowedBlock }
 
-export interface Wanted {
+interface Wanted {
   readonly from: number | undefined
   readonly since: number | undefined
   readonly to: number
-  readonly namespace: string | readonly string[] | undefined
+  readonly names: readonly string[] | undefined
 }
 
 /** Yields the events of one node's stream until it ends. @throws ClientError, also if the node freezes or is behind. */
@@ -84,12 +84,12 @@ export async function* readUpdates(
   }
 }
 
-function pathOf({ from, since, to, namespace }: Wanted): string {
+function pathOf({ from, since, to, names = [] }: Wanted): string {
   const query = new URLSearchParams()
   if (from !== undefined) query.set('from', String(from))
   if (since !== undefined) query.set('since', String(since))
   if (to !== Infinity) query.set('to', String(to))
-  for (const name of [namespace ?? []].flat()) query.append('namespace', name)
+  for (const name of names) query.append('namespace', name)
   const text = query.toString()
   return `/v1/stream${text === '' ? '' : `?${text}`}`
 }

@@ -3,18 +3,23 @@
 import type { Hash } from '../../types/index.ts'
 import { tolerate, workAround } from '../core/attempts.ts'
 import { Endpoints } from '../core/endpoints.ts'
-import { ClientError, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
-import type { CallContext } from '../core/options.ts'
+import { ClientError, cancelled, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
+import { type CallContext, forNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
-import { withSignal, isTransient, pause } from '../core/retries.ts'
+import { withSignal, isTransient, pause, retry } from '../core/retries.ts'
 import type { FollowedBlock, NodeStatus } from '../json/replies.ts'
-import { readUpdates, type StreamUpdate, unreadableEvent, type Wanted } from './node-stream.ts'
+import { latestOf, Shortfall } from './latest.ts'
+import { blockIdAt, formatStreamCursor, type NamedBlock } from './stream-cursor.ts'
+import { readUpdates, type StreamUpdate, unreadableEvent } from './node-stream.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 
 const askTimeoutMs = 5_000
 const retryDefaultMs = 1_000
 const retryMaxMs = 30_000
+
+/** Returns the block to yield for one that a node has sent. @throws ClientError, which counts against that node. */
+export type BlockCheck = (block: FollowedBlock, node: string) => Promise<FollowedBlock>
 
 /** Yields each block once, in height order, until `signal` aborts. Nodes that go down are retried indefinitely.
  *  @throws ClientError if a node refuses the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
@@ -22,10 +27,15 @@ const retryMaxMs = 30_000
 export async function* followBlocks(
   client: CallContext,
   options: FollowOptions,
+  check?: BlockCheck,
 ): AsyncGenerator<FollowedBlock> {
-  const endpoints = endpointsFor(client, options.genesisHash)
+  const range = rangeOf(options)
+  const endpoints = endpointsFor(client, range.genesisHash)
   const context = withSignal({ ...client, endpoints }, options)
-  const follower = new Follower(context, options)
+  const follower = new Follower(context, await withStart(context, range), {
+    onProgress: options.onProgress,
+    check,
+  })
   const startedAtMs = context.now()
   while (!follower.isOver) {
     const node = follower.untried()[0]
@@ -45,6 +55,21 @@ export async function* followBlocks(
     else options.onFailure(error)
     if (fatal !== undefined) throw fatal
   }
+  if (follower.isCutShort) throw cancelled(context.nodes[0] ?? '', context.signal)
+}
+
+/** Without a start, a stream begins after the latest block. One node's own may be old, while it is catching up. */
+async function withStart(context: CallContext, range: StreamRange): Promise<StreamRange> {
+  if (range.start !== undefined || range.since !== undefined) return range
+  const pauseAfter = (error: ClientError) =>
+    isTransient(error, false) && !(error instanceof Shortfall) ? retryDefaultMs : undefined
+  try {
+    const { height, status } = await retry(context, () => latestOf(context), pauseAfter)
+    return { ...range, start: { height: height + 1, index: 0 }, known: { height, id: status.finalBlockId } }
+  } catch (error) {
+    if (context.signal?.aborted) return range
+    throw error
+  }
 }
 
 /** A client without a chain would take that of the first node, which may not be the stream's. It must not take the
@@ -54,6 +79,11 @@ function endpointsFor({ nodes, endpoints }: CallContext, genesisHash: string | u
   return new Endpoints(nodes, genesisHash, endpoints.reports)
 }
 
+interface Hooks {
+  readonly onProgress: FollowOptions['onProgress']
+  readonly check: BlockCheck | undefined
+}
+
 /** A stream's position, across its connections. */
 class Follower {
   /** The nodes that have been tried since the last block or pause, with their errors. */
@@ -61,23 +91,32 @@ class Follower {
   /** The pause that the last node has asked for. */
   retryMs = retryDefaultMs
   readonly #context: CallContext
-  readonly #options: FollowOptions
+  readonly #hooks: Hooks
   readonly #range: StreamRange
   /** The height that the client is waiting for. */
   #next: number | undefined
   #genesisHash: string | undefined
+  /** The last block whose id is known, and whether the node of the current connection has shown that it has it. */
+  #known: NamedBlock | undefined
+  #isCompared = false
   #hasAnswered = false
 
-  constructor(context: CallContext, options: FollowOptions) {
+  constructor(context: CallContext, range: StreamRange, hooks: Hooks) {
     this.#context = context
-    this.#options = options
-    this.#range = rangeOf(options)
-    this.#next = this.#range.start?.height
-    this.#genesisHash = options.genesisHash
+    this.#range = range
+    this.#hooks = hooks
+    this.#next = range.start?.height
+    this.#genesisHash = range.genesisHash
+    this.#known = range.known
   }
 
   get isOver(): boolean {
     return this.#context.signal?.aborted === true || (this.#next ?? 0) > this.#range.to
+  }
+
+  /** Whether blocks of a range with an end are missing. */
+  get isCutShort(): boolean {
+    return this.#range.to !== Infinity && (this.#next ?? 0) <= this.#range.to
   }
 
   untried(): string[] {
@@ -89,7 +128,8 @@ class Follower {
     const errors = [...this.round.values()].filter((error) => error !== undefined)
     const worst = errors.length < new Set(this.#context.nodes).size ? undefined : worstOf(errors)
     if (worst === undefined || isPermanent(worst)) return worst
-    if (errors.every(({ code }) => ['bad-reply', 'other-chain', 'refused'].includes(code))) return worst
+    if (errors.every(({ code }) => ['bad-reply', 'bad-proof', 'other-chain', 'refused'].includes(code)))
+      return worst
     return this.#hasAnswered || (isPatient && errors.some((each) => isTransient(each, false)))
       ? undefined
       : worst
@@ -97,8 +137,8 @@ class Follower {
 
   /** Yields one node's blocks, until its stream ends or another node is ahead. @returns that node's error, if any. */
   async *read(node: string): AsyncGenerator<FollowedBlock, ClientError | undefined> {
-    const { since, to } = this.#range
-    const wanted = { namespace: this.#options.namespace, from: this.#next, since, to }
+    const { since, to, names } = this.#range
+    const wanted = { names, from: this.#next, since, to }
     let failure: ClientError | undefined
     /** Whether the stream has advanced since the last heartbeat. */
     let hasAdvanced = true
@@ -120,30 +160,75 @@ class Follower {
   }
 
   async *#apply(node: string, update: StreamUpdate): AsyncGenerator<FollowedBlock> {
-    const { namespace, onProgress } = this.#options
-    const [next, genesisHash] = [this.#next, this.#genesisHash]
     if (update.kind === 'open') {
-      requireChain(node, update.genesisHash, genesisHash)
+      requireChain(node, update.genesisHash, this.#genesisHash)
       this.#genesisHash ??= update.genesisHash
+      this.#isCompared = false
     } else if (update.kind === 'retry') this.retryMs = Math.min(update.ms, retryMaxMs)
-    else if (update.kind === 'position') {
-      this.#next = Math.max(next ?? 0, update.height + 1)
-      // A program that resumed from this report would get the messages before its start.
-      const isInsideBlock = this.#next === this.#range.start?.height && this.#range.start.index > 0
-      if (!isInsideBlock) await onProgress?.({ height: this.#next - 1, genesisHash })
-    } else if (update.kind === 'block') {
-      const { height } = update.block
-      if (namespace === undefined && height > (next ?? height))
-        throw unreadableEvent(node, `block ${next} is missing before block ${height}`)
-      // A correct node never repeats a height, but nodes are not trusted here.
-      if (height < (next ?? 0)) return
-      this.#next = height + 1
-      this.round.clear()
-      const block = wantedOf(update.block, { ...this.#range, namespace })
-      if (block !== undefined)
-        yield genesisHash === undefined ? block : { ...block, genesisHash: genesisHash as Hash }
-      await onProgress?.({ height, genesisHash })
+    else if (update.kind === 'position') await this.#skipTo(node, update.height)
+    else if (update.kind === 'block') yield* this.#take(node, update.block)
+  }
+
+  async #skipTo(node: string, height: number): Promise<void> {
+    const { start, to } = this.#range
+    const { onProgress, check } = this.#hooks
+    const isAdvance = height >= (this.#next ?? Infinity)
+    // A skipped block would escape the check.
+    if (isAdvance && check !== undefined) throw unreadableEvent(node, `it skips block ${this.#next}`)
+    await this.#compare(node, isAdvance)
+    const last = Math.max((this.#next ?? 0) - 1, height)
+    // A rollback may fill the blocks that were quiet, so the last of those is the one to compare later.
+    if ((onProgress !== undefined || (isAdvance && last < to)) && last > (this.#known?.height ?? 0)) {
+      const found = await blockIdAt(forNode(this.#context, node, this.#context.signal), last)
+      if (typeof found === 'object') [this.#known, this.#isCompared] = [{ height: last, id: found.id }, true]
     }
+    this.#next = last + 1
+    // A program that resumed from this report would get the messages before its start.
+    if (!(this.#next === start?.height && start.index > 0)) await this.#report(last)
+  }
+
+  async *#take(node: string, sent: FollowedBlock): AsyncGenerator<FollowedBlock> {
+    const [{ height }, next, genesisHash] = [sent, this.#next, this.#genesisHash]
+    if (this.#range.names === undefined && height > (next ?? height))
+      throw unreadableEvent(node, `block ${next} is missing before block ${height}`)
+    // A correct node never repeats a height, but nodes are not trusted here.
+    if (height < (next ?? 0)) return
+    await this.#compare(node, true)
+    const whole = (await this.#hooks.check?.(sent, node)) ?? sent
+    this.#next = height + 1
+    this.#known = { height, id: whole.id }
+    this.round.clear()
+    const block = wantedOf(whole, this.#range)
+    if (block !== undefined)
+      yield genesisHash === undefined ? block : { ...block, genesisHash: genesisHash as Hash }
+    await this.#report(height)
+  }
+
+  /** Checks once per connection that the node has the last known block, and not another at its height.
+   *  @param isDue whether the stream is about to advance, so that the node must have a block there. @throws ClientError */
+  async #compare(node: string, isDue: boolean): Promise<void> {
+    const known = this.#known
+    if (!this.#isCompared && known !== undefined && known.height > 0) {
+      const found = await blockIdAt(forNode(this.#context, node, this.#context.signal), known.height)
+      if (found === 'absent' && !isDue) return
+      if (found === 'absent')
+        throw new Shortfall(node, `is behind: it lacks block ${known.height}`, 'certain')
+      if (found !== 'pruned' && found.id !== known.id) {
+        const sentence = `${node} has another history, as after a rollback: its block ${known.height} is not the one that this stream has read`
+        throw new ClientError('other-chain', sentence, { node })
+      }
+    }
+    this.#isCompared = true
+  }
+
+  async #report(height: number): Promise<void> {
+    const [genesisHash, block] = [this.#genesisHash, this.#known]
+    await this.#hooks.onProgress?.({
+      height,
+      id: block?.height === height ? block.id : undefined,
+      genesisHash,
+      cursor: formatStreamCursor({ genesisHash, height, block, since: this.#range.since }),
+    })
   }
 
   /** Prefers another node if one has the next block. A node that is partitioned from the validators keeps responding and
@@ -161,14 +246,11 @@ class Follower {
 }
 
 /** The part of a block that is in the requested range; undefined if there is none. */
-function wantedOf(
-  block: FollowedBlock,
-  { start, since = 0, namespace }: Omit<StreamRange, 'to'> & Pick<Wanted, 'namespace'>,
-): FollowedBlock | undefined {
+function wantedOf(block: FollowedBlock, { start, since = 0, names }: StreamRange): FollowedBlock | undefined {
   if (block.time < since) return undefined
   if (block.height !== start?.height || start.index === 0) return block
   const messages = block.messages.filter(({ index }) => index >= start.index)
-  return messages.length > 0 || namespace === undefined ? { ...block, messages } : undefined
+  return messages.length > 0 || names === undefined ? { ...block, messages } : undefined
 }
 
 async function hasBlock(context: CallContext, node: string, height: number | undefined): Promise<boolean> {

@@ -1,16 +1,18 @@
 // A customer's account, and usage from the chain. Responses are trusted, not verified.
 import type { Usage } from '../../types/index.ts'
-import { warnOnce } from '../../util/warn-once.ts'
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
+import { unescapePatterns } from '../core/names.ts'
+import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
 import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { Coverage, type End } from './coverage.ts'
+import { timeOf } from './stream-options.ts'
 
 export interface UsageOptions {
-  /** Up to 100 names, in which a final `*` matches any rest. By default the account's namespaces, or all. */
+  /** Up to 100 names, in which a final `*` matches any rest. A client with one node may omit it, and gets the
+   *  account's namespaces, or all. */
   readonly namespaces?: readonly string[] | undefined
   /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
   readonly since?: Date | number | undefined
@@ -38,13 +40,19 @@ const optionNames: OptionNames<UsageOptions & Cancellable> = {
 }
 
 export async function readUsage(context: CallContext, options: UsageOptions): Promise<Usage> {
-  warnOfUnknown('usage', options, optionNames)
+  requireKnownOptions('usage', options, optionNames)
+  if (options.namespaces === undefined && new Set(context.nodes).size > 1)
+    throw new RangeError(
+      'namespaces: with several nodes, name them ("*" for all), because the default depends on the accounts of the node that answers',
+    )
   const coverage = new Coverage(context)
   const first = await askPage(coverage, options)
   const { from, to, patterns } = first.usage
-  if (options.namespaces === undefined && context.nodes.length > 1)
-    warnOnce(
-      `usage counted ${JSON.stringify(patterns)}, the default of ${first.node}; another node may have other accounts, so name the namespaces of a bill`,
+  if (first.usage.isPruned)
+    throw new ClientError(
+      'refused',
+      `${first.node} has pruned the blocks before ${from}, so the period is incomplete; add a node that keeps all history, or count from block ${from} on`,
+      { node: first.node, status: 410, problemCode: 'pruned' },
     )
   const pages = [first.usage]
   for (let { next } = first; next !== null; ) {
@@ -70,8 +78,10 @@ export async function readUsage(context: CallContext, options: UsageOptions): Pr
 function askPage(coverage: Coverage, options: UsageOptions, after?: string): Promise<Page> {
   const { namespaces = [], since, until, from, to } = options
   if (options.namespaces?.length === 0) throw new RangeError('namespaces: expected at least one name')
-  const query = new URLSearchParams(namespaces.map((name): [string, string] => ['namespace', name]))
-  const rest = { since: since?.valueOf(), until: until?.valueOf(), from, to, after }
+  const query = new URLSearchParams(
+    unescapePatterns(namespaces).map((name): [string, string] => ['namespace', name]),
+  )
+  const rest = { since: timeOf(since), until: timeOf(until, 'until'), from, to, after }
   for (const [name, value] of Object.entries(rest)) if (value !== undefined) query.set(name, String(value))
   return coverage.first(
     async (context) => {

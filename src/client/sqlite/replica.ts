@@ -80,7 +80,8 @@ export class Replica<Result = Outcome> {
       },
       (error: unknown) => {
         // When its client is closed, a consumer with a last block throws, and any other ends.
-        if (to !== Infinity && error instanceof ClientError && error.code === 'aborted') this.#release()
+        const isAborted = error instanceof ClientError && error.code === 'aborted'
+        if (to !== Infinity && isAborted && !this.#end.signal.aborted) this.#release()
         if (!this.#end.signal.aborted) console.error(`diseq: the replica has stopped: ${printable(error)}`)
         this.#end.abort(error)
       },

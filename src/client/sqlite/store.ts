@@ -2,7 +2,7 @@
 // within one transaction, so processes may share the file, and die at any point.
 import { assert } from '../../util/assert.ts'
 import type { Entry } from '../connect/index.ts'
-import { type Subject, subjectOf } from '../consumer/cursor.ts'
+import { type Subject, subjectOfSelection } from '../consumer/cursor.ts'
 import type { Cursor } from '../consumer/index.ts'
 import { Connections, checkpoint, requireUsable } from './connections.ts'
 import { badDatabase, ReplicaError } from './errors.ts'
@@ -281,7 +281,8 @@ function failureAt(entry: Entry, cause: unknown, advice = ''): ReplicaError {
 function isOfSubject(cursor: Cursor | undefined, subject: Subject): boolean {
   if (cursor === undefined) return true
   const { namespace, namespaces } = cursor
-  return JSON.stringify(subjectOf(namespaces ? { namespaces } : { namespace })) === JSON.stringify(subject)
+  const stored = namespaces ? subjectOfSelection(namespaces) : { namespace }
+  return JSON.stringify(stored) === JSON.stringify(subject)
 }
 
 function logOf({ checkpoint, namespace, namespaces, from }: Cursor): string {

@@ -2,7 +2,7 @@
 import { warnOnce } from '../../util/warn-once.ts'
 import { requireDuration } from '../core/durations.ts'
 import type { ClientError } from '../core/errors.ts'
-import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
+import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
 import type { CallOptions, CallSequence } from './entry.ts'
 
 export interface SendOptions {
@@ -60,13 +60,12 @@ const optionNames: OptionNames<SendOptions> = {
 export function callOptionsOf(options: InternalOptions): CallOptions {
   const { wait, group, isFinalAwaited, isGroup } = options
   const isWaitGiven = wait === true || wait === 'final'
-  warnOfUnknown('send', options, optionNames)
+  requireKnownOptions('send', options, optionNames)
   if (wait !== undefined && (isFinalAwaited ?? isWaitGiven) !== isWaitGiven)
     warnOnce('send has both "wait" and "isFinalAwaited", and uses the latter')
   if (group !== undefined && (isGroup ?? group) !== group)
     warnOnce('send has both "group" and "isGroup", and uses the latter')
-  if (typeof (isGroup ?? group ?? false) !== 'boolean')
-    warnOnce('send ignores "isGroup" and "group" unless they are booleans')
+  if (typeof (isGroup ?? group ?? false) !== 'boolean') throw new TypeError('isGroup: expected true or false')
   return {
     isFinalAwaited: (isFinalAwaited ?? isWaitGiven) === true,
     isGroup: (isGroup ?? group) === true,

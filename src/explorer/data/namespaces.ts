@@ -1,4 +1,5 @@
 // Reads namespaces: from the node's index, which is unverified, or with a completeness proof for a range of blocks.
+import { escapeName } from '../../client/core/names.ts'
 import { fromBase64, type Senders, senderAt } from '../../client/index.ts'
 import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
 import { asSpans, type ProvenNamespace, type ProvenSpans, type Verdict } from '../../proofs/index.ts'
@@ -130,8 +131,8 @@ export async function loadNamespaceProof(
   for (;;) {
     const from = range.from ?? range.to - limit + 1
     const proof = await (kind === 'spans'
-      ? client.spanProof(namespace, { from, to: from + limit - 1 })
-      : client.namespaceProof(namespace, { from, limit }))
+      ? client.spanProof(escapeName(namespace), { from, to: from + limit - 1 })
+      : client.namespaceProof(escapeName(namespace), { from, limit }))
     if (proof === undefined) return undefined
     const verdict = (await verify({ kind: 'proof', proof, subject: { kind, namespace } })) as Verdict<
       ProvenNamespace | ProvenSpans

@@ -1,4 +1,5 @@
 // The shell commands and client code that are equivalent to a view's request.
+import { escapeName } from '../../client/core/names.ts'
 import { toBase64 } from '../../client/index.ts'
 import { escapeControls } from '../../util/visible-text.ts'
 import type { Route } from './routes.ts'
@@ -39,7 +40,7 @@ export function readCommands(route: Route, node: string): Commands | undefined {
   // Anyone may have named the namespace, and a terminal acts on pasted control characters even between quotes.
   const follow = (namespace: string, range: string): string | undefined =>
     escapeControls(namespace) === namespace
-      ? cli(`follow --namespace ${quoted(namespace)} ${range}`)
+      ? cli(`follow --namespace ${quoted(escapeName(namespace))} ${range}`)
       : undefined
   switch (route.view) {
     case 'overview':
@@ -78,7 +79,7 @@ export function readCommands(route: Route, node: string): Commands | undefined {
         curl: get(`/v1/namespace-messages?namespace=${encodeURIComponent(route.namespace)}`),
         diseq: follow(route.namespace, '--from 1 --to latest'),
         typescript: program(
-          `for await (const message of client.read(${JSON.stringify(route.namespace)})) console.log(message)`,
+          `for await (const message of client.read(${JSON.stringify(escapeName(route.namespace))})) console.log(message)`,
         ),
       }
     case 'completeness': {
@@ -87,7 +88,7 @@ export function readCommands(route: Route, node: string): Commands | undefined {
         curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(route.namespace)}&from=${from}`),
         diseq: follow(route.namespace, `--from ${from}`),
         typescript: program(
-          `const range = { namespace: ${JSON.stringify(route.namespace)}, from: ${from} }\nfor await (const block of client.stream(range)) console.log(block)`,
+          `const range = { namespace: ${JSON.stringify(escapeName(route.namespace))}, from: ${from} }\nfor await (const block of client.stream(range)) console.log(block)`,
         ),
       }
     }

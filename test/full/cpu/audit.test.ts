@@ -123,7 +123,7 @@ test('a doctored export or a wrong file fails with one sentence, and lists nothi
     [{ genesis: files.senders }, /genesis: .*not a valid genesis file/],
     [{ senders: `Dear auditor,\n${files.senders}` }, /senders: line 1: .*expected a public key/],
     [{ senders: '-----BEGIN PRIVATE KEY-----' }, /contains a secret key/],
-    [{ senders: Buffer.of(0x80) }, /not a text file/],
+    [{ senders: Buffer.of(0x80) }, /save the file as UTF-8/],
     [{}, /--checkpoint: expected a file name/, '--checkpoint', ''],
     [{}, /--senders: expected a file name/, '--senders', ''],
     [{}, /absent: No such file/, '--senders', 'absent'],

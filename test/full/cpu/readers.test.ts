@@ -118,7 +118,9 @@ const jsonLines = (out: string) => out.match(/.+/g)?.map((line) => JSON.parse(li
 async function waiting(nodes: readonly Node[], read: (options: object) => Promise<string>): Promise<string> {
   const failures: string[] = []
   const signal = nodes.length === 1 ? AbortSignal.timeout(1_000) : undefined
-  const answer = await read({ signal, onFailure: ({ message }) => failures.push(message) })
+  const answer = await read({ signal, onFailure: ({ message }) => failures.push(message) }).catch((error) =>
+    signal?.aborted ? '' : Promise.reject(error),
+  )
   if (signal?.aborted) throw new Error(`still waiting ${failures[0] ?? ''}`)
   return answer
 }
@@ -193,19 +195,25 @@ const [lags, catchesUp, pruned, understates] = Object.keys(faulty) as Fault[]
 
 /** A reader, its complete answer, and the other answers that it gives if a faulty node is its only one. There are two
  *  kinds. A lone node that lags without knowing it is at the latest block as far as anyone can tell, and a lone node's
- *  oldest block is the default start. Other results state the blocks that they cover, or come with a note. */
+ *  oldest block is the start that `oldest` asks for. Other results state the blocks that they cover, or come with a note. */
 const readers: Record<string, [Read, string, Partial<Record<Fault, string | RegExp>>?]> = {
-  read: [
-    (nodes) => heights(client(nodes).read('log', { limit: 2 })),
+  read: [(nodes) => heights(client(nodes).read('log', { limit: 2 })), log, { [lags]: '1 2' }],
+  'read from the oldest block': [
+    (nodes) => heights(client(nodes).read('log', { from: 'oldest', limit: 2 })),
     log,
     { [lags]: '1 2', [pruned]: '5 8' },
   ],
   'read from to': [(nodes) => heights(client(nodes).read('log', { from: 1, to: 8 })), log],
-  'read to': [(nodes) => heights(client(nodes).read('log', { to: 8 })), log, { [pruned]: '5 8' }],
+  'read to': [(nodes) => heights(client(nodes).read('log', { to: 8 })), log],
   'read since': [(nodes) => heights(client(nodes).read('log', { since: timeOf(4), to: 8 })), '4 5 8'],
   'read after a position': [(nodes) => heights(client(nodes).read('log', { from: '5/1' })), '8'],
   'read backwards': [
     (nodes) => heights(client(nodes).read('log', { order: 'desc', limit: 1 })),
+    gol,
+    { [lags]: '2 1' },
+  ],
+  'read backwards to the oldest block': [
+    (nodes) => heights(client(nodes).read('log', { order: 'desc', to: 'oldest', limit: 1 })),
     gol,
     { [lags]: '2 1', [pruned]: '8 5' },
   ],
@@ -345,8 +353,9 @@ const readers: Record<string, [Read, string, Partial<Record<Fault, string | RegE
   'blob proxy, a block': [proxy('header.GetByHeight', 4), '4'],
   'blob proxy, the head': [proxy('header.NetworkHead'), '8', { [lags]: '2' }],
   'blob proxy, the tail': [proxy('header.Tail'), '1', { [pruned]: '5' }],
-  'diseq follow --to latest': [
-    follow('--to', 'latest'),
+  'diseq follow --to latest': [follow('--to', 'latest'), log, { [lags]: '1 2', [understates]: '1 2' }],
+  'diseq follow --from oldest': [
+    follow('--from', 'oldest', '--to', 'latest'),
     log,
     { [lags]: '1 2', [understates]: '1 2', [pruned]: /^5 8\nStarting at block 5: this node has pruned/ },
   ],

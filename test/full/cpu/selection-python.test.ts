@@ -81,6 +81,18 @@ test('diseq-verify audits the export of a selection, and refuses a narrower one'
   const idOf = ({ id, namespace }) => [id, namespace]
   assert.deepEqual((await audit(...namespaces)).lines.map(idOf), messages.map(idOf))
   assert.match((await audit('orders/*')).err, /refused: other-namespace/)
+  const pattern = [
+    pythonVerifier,
+    'audit',
+    '--genesis',
+    file('genesis'),
+    '--namespace',
+    'orders/*',
+    file('export'),
+  ]
+  const { lines, err } = await python(t, ...pattern, '--json')
+  assert.equal(lines.length, messages.filter(({ namespace }) => namespace !== 'stock').length)
+  assert.match(err, /^OK: .* in \["orders\/\*"\]\. Entries: \d\d/)
 })
 
 const program = `
@@ -98,8 +110,8 @@ async def main():
 
 show(diseq.Client([node], trust=trust).consume(namespaces=namespaces, last=34))
 asyncio.run(main())
-list(diseq.Client([node], trust=trust).consume('orders/*', last=34))
-for url, given in (old, namespaces), (node, 'stock'), (node, []):
+assert not any(isinstance(each, diseq.Entry) for each in diseq.Client([node], trust=trust).consume('orders/[*]', last=34))
+for url, given in (node, 'stock'), (node, []):
     try:
         next(diseq.Client([url], trust=trust).consume(namespaces=given))
     except Exception as error:
@@ -117,9 +129,5 @@ test('both Python clients consume a selection, and say what is wrong with a node
   const old = await older.app.listen({ host: '127.0.0.1', port: 0 })
   const { lines, err } = await python(t, '-c', program, file('genesis'), node, old)
   assert.deepEqual(lines.slice(0, 2), [messages.map(placeOf), messages.map(placeOf)], err)
-  assert.match(
-    lines.slice(2).join('\n'),
-    /^RefusedError: .*too old.*\nTypeError: .*a list.*\nValueError: .*1 to 32/,
-  )
-  assert.match(err, /"orders\/\*" is read as a name/)
+  assert.match(lines.slice(2).join('\n'), /^TypeError: .*a list.*\nValueError: .*1 to 32/)
 })

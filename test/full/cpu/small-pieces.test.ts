@@ -254,7 +254,7 @@ for (const [what, type, text, read] of [
     'event',
     'text/event-stream',
     'event: block\ndata: {"height":7,"messages":[]}',
-    async (client) => (await Array.fromAsync(client.stream({ to: 7 })))[0].height,
+    async (client) => (await Array.fromAsync(client.stream({ from: 7, to: 7 })))[0].height,
   ],
 ] as const)
   test(`a client's ${what} in the smallest pieces costs little more than its bytes`, async (t) => {

@@ -36,8 +36,6 @@ export interface Route {
   /** They take turns. */
   readonly nodes: readonly FakeNode[]
   readonly line?: Line
-  /** Refuses the parameters that release 0.3.0 lacks. */
-  readonly isOlder?: boolean
   /** The number of requests for a proof that get 503 first, with a Retry-After of 3 s. */
   busyCount?: number
 }
@@ -64,8 +62,7 @@ export async function aGateway(t: TestContext, routes: Readonly<Record<string, R
     const node = route.nodes[log.filter((each) => each.name === name).length % route.nodes.length] as FakeNode
     const logged: Logged = { name, path, query, atMs: performance.now() }
     log.push(logged)
-    if (route.isOlder && (query.has('maxBytes') || query.has('waitMs'))) logged.status = 400
-    else if (path !== '/v1/status' && route.busyCount && route.busyCount-- > 0) logged.status = 503
+    if (path !== '/v1/status' && route.busyCount && route.busyCount-- > 0) logged.status = 503
     if (logged.status !== undefined)
       return void response.writeHead(logged.status, { 'retry-after': '3' }).end()
     const payload = Buffer.concat(await Array.fromAsync(request))

@@ -122,7 +122,7 @@ test('the client reads page after page and lists namespaces', async (t) => {
     '5/0',
     '3/1',
   ])
-  assert.deepEqual(await texts({ signal: AbortSignal.abort() }), [])
+  await assert.rejects(texts({ signal: AbortSignal.abort() }), { code: 'aborted' })
   const { namespaces, next } = await client.namespaces({ prefix: 'a', limit: 1 })
   assert.deepEqual(
     [namespaces, next],
@@ -215,7 +215,9 @@ test('diseq follow stops at a height or at the latest block, and starts at the o
   assert.match((await follow('--since', '2023-11-14 22:13'))[2], /The time zone is missing/)
   await Array.fromAsync(builder.store.prune({ whole: 4, ids: 2 }))
   const note = 'Starting at block 4: this node has pruned earlier blocks.'
-  assert.deepEqual(await follow('--namespace', 'b', '--to', 'latest'), [0, '5/0 7/0', note])
+  const rest = ['--namespace', 'b', '--to', 'latest']
+  assert.match((await follow(...rest)).join(), /^1,,.*"--from oldest".*only has blocks from height 4/s)
+  assert.deepEqual(await follow(...rest, '--from', 'oldest'), [0, '5/0 7/0', note])
 })
 
 test("a final message's data can be had by its id", async (t) => {

@@ -157,18 +157,15 @@ test('the client joins pages of the same blocks, and prefers the node that has t
   const { namespaces, total, to } = await paging.usage()
   assert.deepEqual([namespaces.length, total, to], [5, { messages: 8, bytes: 127 }, 5])
   const nodes = [await pruned.listen(), await behind.listen(), growing]
-  const usage = await new Client({ nodes }).usage({ until: new Date(timeOf(5)) })
+  const usage = await new Client({ nodes }).usage({ namespaces: ['*'], until: new Date(timeOf(5)) })
   assert.deepEqual([usage.total.bytes, usage.isPruned, usage.isOpen], [127, false, false])
 })
 
-test('a bill warns if the answering node chooses its namespaces, and never mixes two choices', async (t) => {
-  const warn = t.mock.method(console, 'warn', () => undefined)
+test('a bill from several nodes must name its namespaces, and never mixes two choices', async (t) => {
   const nodes = [await (await aServer(t)).listen(), await (await aServer(t)).listen()]
   await new Client({ nodes }).usage({ namespaces: ['acme/*'] })
   await new Client({ nodes: nodes.slice(1) }).usage()
-  assert.equal(warn.mock.callCount(), 0)
-  await new Client({ nodes }).usage()
-  assert.match(warn.mock.calls[0].arguments[0], /counted \["\*"\], the default of http/)
+  await assert.rejects(new Client({ nodes }).usage(), /^RangeError: namespaces: with several nodes/)
   const changing = new Client({
     nodes: nodes.slice(1),
     fetch: (url, init) => {
@@ -206,9 +203,16 @@ Counted acme/* shared in blocks 1 to 4.
   assert.match((await usage('--month', '2023-13')).err, /Expected a year and a month/)
   assert.match((await usage('--namespace', 'bolt/*')).err, /Account acme may not list/)
   await prune(4)
-  const { out, err } = await usage('--to', '4', '--csv')
-  assert.match(out, /\n"acme\/a",1,32,4,4,"pruned"\n$/)
-  assert.match(err, /^Incomplete: the blocks before 4 are pruned/)
+  const { code, out, err } = await usage('--to', '4', '--csv')
+  assert.match(
+    `${code} ${out} ${err}`,
+    /^1 \s+diseq: .*has pruned the blocks before 4, so the period is incomplete/,
+  )
+  assert.match((await usage('--from', '4', '--to', '4', '--csv')).out, /\n"acme\/a",1,32,4,4,"complete"\n$/)
+  assert.match(
+    (await diseq(['usage', '--node', 'http://b', '--node', 'http://c'])).err,
+    /with several nodes, pass --namespace/,
+  )
 })
 
 test('a name in CSV stays text in a spreadsheet, and can be restored', () => {

@@ -47,6 +47,16 @@ test('a cursor file resumes within a block, and a checkpoint file after a whole 
   assert.deepEqual(places, ['1/0,1/2', '3/0,3/1,3/2', '5/0', ''])
 })
 
+test('a cursor keeps its start time until it is reached, and a stored position overrides --since', async (t) => {
+  const { out } = await follow(t, [])
+  const since = (at: number) => ['--since', new Date(out[at].time).toISOString()]
+  assert.deepEqual((await follow(t, ['--cursor', file('t'), ...since(2), '--to', '1'])).out, [])
+  const rest = await follow(t, ['--cursor', file('t'), ...since(5)])
+  assert.deepEqual([rest.places.join(), rest.out[0].number], ['3/0,3/1,3/2,5/0', 3])
+  await follow(t, ['--checkpoint', file('u'), '--to', '1'])
+  assert.deepEqual((await follow(t, ['--checkpoint', file('u'), ...since(5)])).places, rest.places)
+})
+
 test('a range that a signal cuts short is a failure', async (t) => {
   const { code, err } = await follow(t, ['--to', '8'], { stopped: Promise.resolve('SIGTERM') })
   assert.match(err, /stopped before the end of the range/)

@@ -160,7 +160,7 @@ test('wrong calls say what to do', async () => {
     [['verify', '--genesis', join(scratch, 'none.json'), '-'], /none\.json: no such file/],
     [['verify', '--genesis', import.meta.filename, '-'], /proofs\.test\.ts: invalid JSON/],
     [['follow', '--light'], /--light requires --genesis/],
-    [['follow', '--genesis', genesis], /require --light/],
+    [['follow', '--checkpoint', genesis], /--checkpoint requires --genesis/],
   ] as const) {
     const { code, err } = await run(args)
     assert.match(err, line)

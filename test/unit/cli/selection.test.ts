@@ -25,14 +25,15 @@ async function run(t: TestContext, ...args: string[]) {
   return { ...result, places: (result.out.match(/ \d\/\d/g) ?? []).join('').trim() }
 }
 
-test('follow takes several names and patterns, but one --namespace alone is a name', async (t) => {
+test('follow takes several names and patterns, in either option', async (t) => {
   for (const mode of [light, []])
     for (const [options, places] of [
       ['--namespace stock --namespace other', '1/0 2/0 3/1'],
       ['--namespace stock --namespace orders/*', '1/0 1/1 3/0 3/1'],
       ['--namespaces orders/*', '1/1 3/0'],
       ['--namespaces *', '1/0 1/1 2/0 3/0 3/1'],
-      ['--namespace orders/*', '3/0'],
+      ['--namespace orders/*', '1/1 3/0'],
+      ['--namespace orders/[*]', '3/0'],
     ]) {
       const result = await run(t, 'follow', ...mode, ...options.split(' '))
       assert.deepEqual([result.places, result.err], [places, ''], options)
@@ -52,6 +53,7 @@ test('a cursor file belongs to its selection', async (t) => {
 
 test('verify lists the messages of a selection proof, and refuses one without a namespace', async (t) => {
   const { out: input } = await run(t, 'proof', '--namespaces', 'orders/*', '--namespace', 'stock')
+  assert.match((await run(t, 'proof', '--namespace', 'orders/*')).out, /"namespaces":\["orders\/\*"\]/)
   const verify = ['verify', '--genesis', file('genesis'), '-']
   const { out } = await diseq(verify, { input })
   assert.match(out, /4 messages, none missing in these namespaces\nnamespaces +\["orders\/\*","stock"\]/)
@@ -60,9 +62,12 @@ test('verify lists the messages of a selection proof, and refuses one without a 
   assert.match(widened.err, /refused, not-between/)
 })
 
-test('follow names a mistyped pattern, and takes a date as its start', async (t) => {
+test('follow refuses a mistyped pattern or a duration, and takes a date as its start', async (t) => {
   for (const mode of [light, []]) {
-    const { err } = await run(t, 'follow', ...mode, '--namespaces', 'stock,orders/*')
+    const duration = await run(t, 'follow', ...mode, '--since', '3600')
+    assert.match(`${duration.code} ${duration.err}`, /^2 .*looks like a duration/)
+    const { code, err } = await run(t, 'follow', ...mode, '--namespaces', 'stock,orders/*')
+    assert.equal(code, 2)
     assert.equal(err.match(/"stock,orders\/\*".*a comma does not separate names/g)?.length, 1, err)
     const { places } = await run(t, 'follow', ...mode, '--namespace', 'stock', '--since', '2020-01-31')
     assert.equal(places, '1/0 3/1')

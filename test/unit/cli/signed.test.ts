@@ -228,9 +228,7 @@ test('follow --light ends at --to, and skips blocks before --since', async () =>
   assert.deepEqual(await run(...light, '--since', '2100-01-01T00:00Z'), { code: 0, out: '', err: '' })
   const resuming = [...light, '--cursor', `${fileOf('place', '')}.cursor`]
   assert.equal((await run(...resuming, '--count', '1')).out.split('\n').length, 1)
+  // The cursor decides where a later run continues.
   const { out, err } = await run(...resuming, '--since', '2100-01-01T00:00Z')
-  assert.deepEqual(
-    [out, err],
-    ['', 'Warning: --since skips messages after the stored cursor, starting in block 1.'],
-  )
+  assert.deepEqual([out.split('\n').length, err], [3, ''])
 })

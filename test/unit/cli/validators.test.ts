@@ -236,12 +236,11 @@ test('bare proofs from then on need the changes, or a checkpoint', async () => {
   assert.equal(whole.code, 0, whole.text)
   assert.match(whole.text, /^finalized by +person 1 \(1\), .*person 4 \(1\): 4 of 4 voting power/m)
   const checkpoint = saved('checkpoint.json', (await run(['checkpoint'])).out)
-  const trusted = await verify('--sets', checkpoint)
-  assert.equal(trusted.code, 0)
-  assert.match(trusted.text, /a checkpoint, not a proof: the verdict holds only if you trust its source/)
-  assert.doesNotMatch(whole.text, /not a proof/)
-  const replaced = await verify('--sets', checkpoint, '--sets', checkpoint)
-  assert.deepEqual([replaced.code, /second checkpoint/.test(replaced.text)], [1, true])
+  assert.equal((await verify('--checkpoint', checkpoint)).code, 0)
+  for (const trusted of [[], ['--checkpoint', checkpoint]]) {
+    const { code, text } = await verify(...trusted, '--sets', checkpoint)
+    assert.match(`${code} ${text}`, /^1 .*this is a checkpoint, which proves nothing; .*--checkpoint/s)
+  }
   assert.match((await verify('--sets', sets, '--sets', sets)).text, /sets.json: other-validators/)
   const changes = await run(['verify', '--genesis', genesis, sets])
   assert.match(changes.out, /^from 5 +set 1: person 1 \(1\), .*; quorum 3$/m)

@@ -89,7 +89,11 @@ test("a node of another chain, or one that denies the read, does not extend a re
   assert.equal(await read(over('healthy', 'foreign')), '1 2 3 4 5 6')
   const denying = (url, init) =>
     url.startsWith('http://healthy/v1/namespace') ? Response.json({}, { status: 403 }) : fetch(url, init)
-  assert.equal(await read({ ...over('pruned', 'healthy'), fetch: denying }), '4 5 6')
+  const denied = { ...over('pruned', 'healthy'), fetch: denying }
+  assert.equal(await read(denied, { from: 'oldest' }), '4 5 6')
+  assert.equal(await read(over('pruned'), { order: 'desc', to: 'oldest' }), '6 5 4')
+  for (const order of ['asc', 'desc'])
+    assert.match(await read(denied, { order }), /only has blocks from height 4/)
 })
 
 test('a read fails if the only node that has the last blocks goes down', async (t) => {

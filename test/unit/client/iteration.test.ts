@@ -1,23 +1,20 @@
-// No iterator of the library looks complete after an error, or loses an item without a word.
+// No iterator of the library looks complete after an error, or loses an item unnoticed.
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
 import { connect } from '../../../src/client/connect/index.ts'
 import { consume, LightClient } from '../../../src/client/consumer/index.ts'
 import { followRounds } from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { LiveNode } from '../../support/chains/live-node.ts'
 import { logChain } from '../../support/consuming.ts'
 
 const chain = await logChain()
 const { trust } = chain
 const working = { trust, nodes: ['http://a'], fetch: fetchOf({ 'http://a': new ChainNode(chain) }) }
+const live = { ...working, fetch: fetchOf({ 'http://a': new LiveNode(chain) }) }
 const denying = { ...working, fetch: async () => new Response('', { status: 403 }), onFailure() {} }
-
-function warningsOf(t: TestContext): () => string[] {
-  const { mock } = t.mock.method(console, 'warn', () => undefined)
-  return () => mock.calls.map((call) => call.arguments[0])
-}
 
 test('after an error, an iterator throws it again instead of ending', async () => {
   const iterators: Record<string, AsyncGenerator<unknown>> = {
@@ -37,31 +34,36 @@ test('after an error, an iterator throws it again instead of ending', async () =
   }
 })
 
-test('an abandoned next() keeps its item, and gets one warning', async (t) => {
-  const warnings = warningsOf(t)
-  const whole = await Array.fromAsync(consume({ ...working, namespace: 'log', to: 7 }))
-  assert.deepEqual(warnings(), [])
+test('a next() while another is pending ends the iterator with an error, and the first keeps its item', async () => {
+  const [first] = await Array.fromAsync(consume({ ...working, namespace: 'log', to: 7 }))
   const items = consume({ ...working, namespace: 'log', to: 7 })
-  const abandoned = [items.next(), items.next()]
-  assert.deepEqual(await Array.fromAsync(items), whole.slice(2))
-  assert.deepEqual((await abandoned[0])?.value, whole[0])
-  assert.equal(warnings().length, 1)
-  assert.match(warnings()[0] ?? '', /keep its promise/)
+  const abandoned = items.next()
+  await assert.rejects(items.next(), /^TypeError: .*keep that promise/)
+  assert.deepEqual((await abandoned).value, first)
+  await assert.rejects(items.next(), /keep that promise/)
 })
 
-test('a timeout that ends a range gets a warning, unlike an abort or a timeout without a range', async (t) => {
-  const warnings = warningsOf(t)
-  const timedOut = AbortSignal.abort(new DOMException('too slow', 'TimeoutError'))
+test('a signal makes a range throw unless all of it has been yielded, and ends an endless reader quietly', async () => {
   const log = { ...working, namespace: 'log' }
-  await Array.fromAsync(consume({ ...log, signal: timedOut }))
-  await Array.fromAsync(consume({ ...log, to: 7, signal: AbortSignal.abort() }))
-  assert.deepEqual(warnings(), [])
-  for (const items of [
-    consume({ ...log, to: 'latest', signal: timedOut }),
-    (await connect(working)).consume({ namespace: 'log', to: 7, signal: timedOut }),
-    new Client(working).read('log', { signal: timedOut }),
-    new Client(working).stream({ to: 7, signal: timedOut }),
-  ])
+  const connection = await connect(working)
+  const ranges: Record<string, (signal: AbortSignal) => AsyncGenerator<unknown>> = {
+    latest: (signal) => consume({ ...log, to: 'latest', signal }),
+    since: (signal) => consume({ ...log, since: '2001-10-01', to: 7, signal }),
+    connection: (signal) => connection.consume({ namespace: 'log', to: 7, signal }),
+    read: (signal) => new Client(live).read('log', { limit: 2, signal }),
+    stream: (signal) => new Client(live).stream({ from: 1, to: 7, signal }),
+  }
+  for (const [name, read] of Object.entries(ranges)) {
+    const { length } = await Array.fromAsync(read(new AbortController().signal))
+    await assert.rejects(Array.fromAsync(read(AbortSignal.abort())), { code: 'aborted' }, name)
+    for (let stopAt = 1; stopAt <= length; stopAt++) {
+      const stop = new AbortController()
+      const reading = Array.fromAsync(read(stop.signal), (_, at) => at + 1 === stopAt && stop.abort())
+      if (stopAt < length) await assert.rejects(reading, { code: 'aborted' }, `${name} ${stopAt}`)
+      else assert.equal((await reading).length, length, name)
+    }
+  }
+  const signal = AbortSignal.abort()
+  for (const items of [consume({ ...log, signal }), new Client(live).stream({ signal })])
     assert.deepEqual(await Array.fromAsync<unknown>(items), [])
-  assert.equal(warnings().filter((text) => /timeout ended the iteration/.test(text)).length, 4)
 })

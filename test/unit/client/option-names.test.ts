@@ -1,44 +1,54 @@
-// No option is ignored in silence, and none that has an effect gets a warning.
+// No option is ignored in silence.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
+import { exampleGenesisText } from '../../../src/home/examples.ts'
+import {
+  Client,
+  connect,
+  consume,
+  NamespaceSequencer,
+  trustGenesis,
+  VerifiedClient,
+} from '../../../src/index.ts'
+import { openAuction } from '../../../src/sealed/index.ts'
 
 const urlOf = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
 
-test('the library warns once of each option that it ignores', () => {
-  const program = `
-    import { Client, consume, NamespaceSequencer, trustGenesis, VerifiedClient } from ${urlOf('src/index.ts')}
-    import { openAuction } from ${urlOf('src/sealed/index.ts')}
-    import { exampleGenesisText } from ${urlOf('src/home/examples.ts')}
-    console.warn = console.log
-    const fetch = async () => Response.json({ ids: ['x'] })
-    const options = { nodes: ['http://a'], fetch, repeatsAreRetries: true, trust: trustGenesis(exampleGenesisText()).value }
-    const signal = AbortSignal.abort()
-    for (const _ of [1, 2]) new Client({ ...options, timeout: 5, absent: undefined })
-    const client = new Client(options)
-    await client.send({ data: Uint8Array.of(1) }, { waitFinal: true, wait: true, isFinalAwaited: false })
-    await client.send({ data: Uint8Array.of(1) }, { isGroup: 'true' })
-    await client.wait('x', { waitTimeoutMs: 1, signal }).catch(() => {})
-    const verified = new VerifiedClient(options)
-    await verified.wait('x', { withTrie: true, timeoutMs: 1, signal }).catch(() => {})
-    await verified.send({ data: Uint8Array.of(1) }, { isGroup: true, signal }).catch(() => {})
-    await client.stream({ start: 1, signal }).next()
-    await client.read('a', { after: 1, signal }).next()
-    await consume({ ...options, namespace: 'a', until: 1, signal }).next()
-    await new NamespaceSequencer({ ...options, namespace: 'a' }).submit(Uint8Array.of(1), { timestamp: 1 })
-    await openAuction({ ...options, namespace: 'a', from: 1, opensAt: 1e13, onSkip() {}, signal }).catch(() => {})`
-  const out = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
-  assert.deepEqual(out.trim().split('\n'), [
-    'diseq: Client has no option "timeout", and ignores it',
-    'diseq: send has no option "waitFinal", and ignores it',
-    'diseq: send has both "wait" and "isFinalAwaited", and uses the latter',
-    'diseq: send ignores "isGroup" and "group" unless they are booleans',
-    'diseq: wait has no option "waitTimeoutMs", and ignores it',
-    'diseq: VerifiedClient.send has no option "isGroup", and ignores it',
-    'diseq: stream has no option "start", and ignores it',
-    'diseq: read has no option "after", and ignores it',
-    'diseq: consume has no option "until", and ignores it',
-  ])
+test('an unknown option throws, unless it is undefined', async () => {
+  const fetch = () => assert.fail('a request was made')
+  const options = { nodes: ['http://a'], fetch, trust: trustGenesis(exampleGenesisText()).value }
+  const [client, connection] = [new Client({ ...options, absent: undefined }), await connect(options)]
+  const calls = {
+    timeout: () => new Client({ ...options, timeout: 5 }),
+    checkPointFile: () => connect({ ...options, checkPointFile: 'a' }),
+    waitFinal: () => client.send({ data: Uint8Array.of(1) }, { waitFinal: true }),
+    waitTimeoutMs: () => client.wait('x', { waitTimeoutMs: 1 }),
+    start: () => client.stream({ start: 1 }).next(),
+    after: () => client.read('a', { after: 1 }).next(),
+    namespace: () => client.usage({ namespace: 'a' }),
+    prefixes: () => client.namespaces({ prefixes: ['a'] }),
+    trie: () => client.proof('x', { trie: true }),
+    data: () => client.message('x', { data: true }),
+    to: () => client.namespaceProof('a', { from: 1, to: 2 }),
+    limit: () => client.spanProof('a', { from: 1, limit: 2 }),
+    last: () => consume({ ...options, namespace: 'a', last: 1 }).next(),
+    senderFile: () => connection.consume({ namespace: 'a', senderFile: 'a' }).next(),
+    sender: () => openAuction({ ...options, namespace: 'a', from: 1, opensAt: 1e13, sender: 'a' }),
+  }
+  await assert.rejects(client.send({ data: Uint8Array.of(1) }, { isGroup: 'true' }), /^TypeError: isGroup: /)
+  for (const [name, call] of Object.entries(calls))
+    await assert.rejects(async () => call(), {
+      name: 'TypeError',
+      message: new RegExp(`no option "${name}"`),
+    })
+})
+
+test("a connection's options suit the other clients", async () => {
+  const trust = trustGenesis(exampleGenesisText()).value
+  const { options } = await connect({ nodes: ['http://a'], trust, pollMs: 5, pageBlocks: 5, crossCheckMs: 5 })
+  assert.deepEqual(new VerifiedClient(options).nodes, ['http://a'])
+  assert.doesNotThrow(() => new NamespaceSequencer({ ...options, namespace: 'a' }))
 })
 
 test('a Celestia namespace in another spelling gets one warning, which has the right one', () => {

@@ -169,7 +169,6 @@ describe('one deadline and one signal', () => {
         'status',
         'peers',
         'namespaces',
-        'usage',
         'account',
         'evidence',
         'validators',
@@ -177,9 +176,11 @@ describe('one deadline and one signal', () => {
         'setChain',
         'genesis',
       ].map((name) => client[name](call)),
-      ...['block', 'pool', 'attestations', 'message', 'proof', 'trieProof', 'readPage', 'wait'].map((name) =>
+      ...['block', 'pool', 'attestations', 'message', 'proof', 'trieProof', 'wait'].map((name) =>
         client[name](1, call),
       ),
+      client.readPage('a', call),
+      client.usage({ namespaces: ['a'], ...call }),
       ...['namespaceProof', 'spanProof', 'trieRangeProof', 'rangeAttestations'].map((name) =>
         client[name]('a', { from: 1, ...call }),
       ),

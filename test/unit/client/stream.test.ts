@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict'
+import { hash } from 'node:crypto'
 import { test } from 'node:test'
 import { Client, ClientError } from '../../../src/client/index.ts'
 
+/** Every block has this header, and so its id. */
+const headers = ['AA==']
+const id = hash('sha256', Uint8Array.of(0))
+
 const block = (height: number) => {
-  const data = { height, id: 'b', time: 1, messages: [{ index: 0, id: 'm', data: 'AQI=', timestamp: 0 }] }
+  const data = { height, id, time: 1, messages: [{ index: 0, id: 'm', data: 'AQI=', timestamp: 0 }] }
   return `id: ${height}\nevent: block\ndata: ${JSON.stringify(data)}\n\n`
 }
 
@@ -23,6 +28,7 @@ function aClient(scripts: Record<string, Script[]>) {
     },
     fetch: async (input) => {
       const url = String(input)
+      if (url.includes('/v1/headers')) return Response.json({ headers })
       asked.push(url)
       const script = scripts[new URL(url).origin]?.shift()
       if (script === undefined || script instanceof Error) throw script ?? new TypeError('refused')
@@ -37,7 +43,7 @@ function aClient(scripts: Record<string, Script[]>) {
 
 async function heightsOf(client: Client, options: { from?: number; namespace?: string }, count: number) {
   const heights: number[] = []
-  for await (const { height } of client.stream(options)) {
+  for await (const { height } of client.stream({ from: 1, ...options })) {
     heights.push(height)
     if (heights.length === count) break
   }
@@ -51,9 +57,14 @@ test('asks for each of several namespaces', async () => {
     throw new TypeError('no node')
   }
   const client = new Client({ nodes: ['http://a'], fetch, sleep: async () => undefined })
-  await assert.rejects(client.stream({ namespace: ['a', 'b c'] }).next())
+  await assert.rejects(client.stream({ from: 1, namespace: ['a', 'b c'] }).next())
   assert.match(asked[0], /namespace=a&namespace=b\+c/)
-  for (const options of [{ namespace: new Set(['a']) as never }, { since: 1.8e15 }])
+  for (const options of [
+    { namespace: new Set(['a']) as never },
+    { namespace: [] },
+    { namespace: 'a/*' },
+    { since: 1.8e15 },
+  ])
     await assert.rejects(async () => client.stream(options).next(), /^RangeError: (namespace|since): /)
 })
 
@@ -144,7 +155,7 @@ test('ends without an error when it is told to', async () => {
   const { client } = aClient({ 'http://a': [block(1)] })
   const controller = new AbortController()
   const heights: number[] = []
-  for await (const { height } of client.stream({ signal: controller.signal })) {
+  for await (const { height } of client.stream({ from: 1, signal: controller.signal })) {
     heights.push(height)
     controller.abort()
   }
@@ -158,7 +169,7 @@ test('ends at once when it is told to between two attempts', { timeout: 20_000 }
     return new Response('retry: 30000\n\n', { headers: { 'content-type': 'text/event-stream' } })
   }
   const client = new Client({ nodes: ['http://a'], fetch })
-  for await (const _ of client.stream({ signal: controller.signal })) assert.fail()
+  for await (const _ of client.stream({ from: 1, signal: controller.signal })) assert.fail()
 })
 
 test('a block whose text holds what other readers take for line ends is told of as any other', async () => {
@@ -238,7 +249,7 @@ test('a stream yields no block of another chain, and ends at one only if no othe
   assert.deepEqual(await heightsOf(first.client, { genesisHash: 'aa' }, 2), [1, 2])
   const resumed = aClient({ 'http://a': foreign() })
   await assert.rejects(follow(resumed.client, { from: 2, genesisHash: 'aa' }), { code: 'other-chain' })
-  assert.deepEqual(await heightsOf(resumed.client, {}, 1), [7])
+  assert.deepEqual(await heightsOf(resumed.client, { from: 7 }, 1), [7])
 })
 
 test('goes to a node that has the old blocks, and ends where none has them', async () => {
@@ -268,7 +279,9 @@ test('a node that accepts the connection and never answers is said to be silent'
       t.mock.timers.tick(45_000)
     })
   const client = new Client({ nodes: ['http://a'], fetch, busyTimeoutMs: 0 })
-  await assert.rejects(client.stream().next(), { message: 'http://a is unreachable (silent for 45 s)' })
+  await assert.rejects(client.stream({ from: 1 }).next(), {
+    message: 'http://a is unreachable (silent for 45 s)',
+  })
 })
 
 test('a stream that its caller has left open ends after that silence, and leaves no timer', async (t) => {
@@ -277,7 +290,7 @@ test('a stream that its caller has left open ends after that silence, and leaves
     (name) => t.mock.method(globalThis, name).mock,
   )
   const body = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.from(block(1))) })
-  await new Client({ nodes: ['http://a'], fetch: async () => new Response(body) }).stream().next()
+  await new Client({ nodes: ['http://a'], fetch: async () => new Response(body) }).stream({ from: 1 }).next()
   t.mock.timers.tick(45_000)
   const ended = cleared.calls.map((call) => call.arguments[0])
   const left = started.calls.filter((call) => call.arguments[1] > 45_000 && !ended.includes(call.result))
@@ -287,7 +300,9 @@ test('a stream that its caller has left open ends after that silence, and leaves
 
 test('a stream takes positions and times as `read` does, and throws for anything else', async () => {
   const read = (options) =>
-    Array.fromAsync(aClient({ 'http://a': [block(5) + block(6)] }).client.stream({ to: '6', ...options }))
+    Array.fromAsync(
+      aClient({ 'http://a': [block(5) + block(6)] }).client.stream({ from: 5, to: '6', ...options }),
+    )
   const sizesOf = async (options) => (await read(options)).map(({ messages }) => messages.length)
   assert.deepEqual(await sizesOf({ from: '5' }), [1, 1])
   assert.deepEqual(await sizesOf({ from: '5/1' }), [0, 1])

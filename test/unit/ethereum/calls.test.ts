@@ -227,10 +227,10 @@ test('a list of a block that the nodes lack is not called up to date', async (t)
   assert.deepEqual([isComplete, /of block 999999/.test(`${staleReason}`)], [false, true])
 })
 
-test('a node that is not ready confirms no list, even if it serves one as release 0.6.0 does', async (t) => {
+test('a node that is not ready confirms no list, even if it serves one', async (t) => {
   const node = honest(t)
   const fetch = async (url) => {
-    const reply = await node.fetch(String(url).replace('stale=', 'unknown='))
+    const reply = await node.fetch(url)
     if (!url.endsWith('/status')) return reply
     return Response.json({ ...(await reply.json()), isReady: false, reason: 'cut off' })
   }

@@ -1,6 +1,8 @@
 // Auctions as readers see them, against bidders who cheat.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { only } from '../../../src/client/core/option-names.ts'
+import { clientOptionNames } from '../../../src/client/core/options.ts'
 import { senderOfSeed, VerifiedClient } from '../../../src/client/index.ts'
 import { encodeAnswer, encodeCall, messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
@@ -168,7 +170,7 @@ test('each bid is opened by its own validator set, and one that meets a new set 
   await world.block(early)
   await world.block(powerChange(world.chain.builder, [2, 1, 1, 0]))
   await world.block(aMessage('last block of the old set'))
-  const client = new VerifiedClient(world.reader())
+  const client = new VerifiedClient(only(world.reader(), clientOptionNames))
   assert.equal((await client.updateTrust()).sets.at(-1)?.set.number, 1)
   await world.block(overtaken, await world.bid('new set'))
   // The old set needs the validator that has left.

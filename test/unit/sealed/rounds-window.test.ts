@@ -21,7 +21,7 @@ async function firstRound(
     world.timeMs = Math.max(world.timeMs, deadline)
   },
 ): Promise<string[]> {
-  const rounds = { everyMs: 1_000, after: deadline - 1_000, onSkip: () => undefined }
+  const rounds = { everyMs: 1_000, windowMs, after: deadline - 1_000, onSkip: () => undefined }
   for await (const { bids } of followRounds({ ...world.reader(onPause), ...rounds, ...options }))
     return bids.map((bid) => (bid.verdict === 'opened' ? Buffer.from(bid.content).toString() : bid.verdict))
   return []

@@ -290,4 +290,13 @@ test('a message is placed only before its deadline, and by the set that it names
     [at(9, opensAt - 1), at(9, opensAt), at(10, opensAt - 1)],
     ['placed', 'late', 'other-validators'],
   )
+  const inRounds = (everyMs: number, earlyMs: number) =>
+    placementOf({ trust, message, header: { height: 9, time: opensAt - earlyMs }, rounds: { everyMs } })
+  assert.deepEqual(
+    [inRounds(1, 60_000), inRounds(1, 60_001), inRounds(opensAt - 1, 1)],
+    ['placed', 'too-early', 'other-deadline'],
+  )
+  const bid = { trust, message: { namespace: 'a', data: Uint8Array.of(1) }, rounds: { everyMs: 1 } }
+  await seal({ ...bid, opensAt: Date.now() + 59_000 })
+  await assert.rejects(seal({ ...bid, opensAt: Date.now() + 120_000 }), /window has not started/)
 })

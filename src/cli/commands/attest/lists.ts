@@ -1,11 +1,13 @@
 // The modes of `diseq attest` that print, check and update attester lists.
-import { Client, ClientError } from '../../../client/index.ts'
+import assert from 'node:assert/strict'
+import { Client, ClientError, VerifiedClient } from '../../../client/index.ts'
 import {
   type AttestedBlock,
   attestedBlock,
   attesterChanges,
   attesterList,
   type CheckedList,
+  decodeAttesters,
 } from '../../../ethereum/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
@@ -34,8 +36,14 @@ export async function printCheck(list: Uint8Array, options: AttestOptions): Prom
   terminal.print(await reserveOf(found, node))
 }
 
-export async function printChanges(after: Uint8Array | number, options: AttestOptions): Promise<void> {
-  const { node, terminal } = options
+export async function printChanges(
+  after: Uint8Array | number,
+  options: AttestOptions,
+  nodes: readonly string[],
+): Promise<void> {
+  const { node, terminal, genesis } = options
+  if (genesis === undefined && nodes.length > 1)
+    throw new UsageError('--after with several nodes requires --genesis, to verify what they report')
   const { calls, isComplete, staleReason } = await attesterChanges({
     nodes: [node],
     after,
@@ -50,7 +58,33 @@ export async function printChanges(after: Uint8Array | number, options: AttestOp
       `--after: ${node} has no handover from ${list} to the latest list yet; a quorum of both the old and the new validators must run with "attest: on", and a block must follow that list`,
     )
   }
+  if (genesis !== undefined)
+    await requireLatestSet(calls.at(-1)?.height ?? heightOfList(after), genesis, nodes)
   if (calls.length === 0) terminal.note('The contract is up to date.')
+}
+
+/** A node can hide the lists of later validators, but not the changes that another node proves. @throws Failure */
+async function requireLatestSet(
+  listHeight: number,
+  genesis: string,
+  nodes: readonly string[],
+): Promise<void> {
+  const client = new VerifiedClient({ nodes, trust: readTrust(genesis), catchUpTimeoutMs: catchUpMs })
+  const { sets } = await client.updateTrust()
+  // The list of a block has the validators of the second block after it.
+  const own = sets.findLastIndex(({ from }) => from <= listHeight + 2)
+  const changed = sets.slice(own).find(({ powers }) => String(powers) !== String(sets[own]?.powers))
+  if (changed !== undefined)
+    throw new Failure(
+      `--after: the validators changed at block ${changed.from}, but the latest list that was offered is of block ${listHeight}; ask another node`,
+    )
+}
+
+function heightOfList(list: Uint8Array | number): number {
+  if (typeof list === 'number') return list
+  const decoded = decodeAttesters(list)
+  assert(decoded.ok, 'the option has been parsed')
+  return decoded.value.height
 }
 
 async function checked(flag: string, { node, genesis }: AttestOptions, list?: Uint8Array): Promise<Report> {

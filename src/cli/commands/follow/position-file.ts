@@ -25,6 +25,11 @@ export function loadStart(
   return isThere(cursor) ? { ...start, cursor: readTextFile(cursor) } : start
 }
 
+/** The time at which a stored cursor has yet to start, or 0. The consumer refuses a cursor that is invalid. */
+export function storedSince(cursor: string): number {
+  return Number(fieldsOf<{ since: number }>(cursor.trim()).since ?? 0)
+}
+
 function readCheckpoint(trust: Trust, path: string): Start {
   const text = readTextFile(path)
   const whole = trustCheckpoint({ trust, checkpoint: text })
@@ -33,7 +38,7 @@ function readCheckpoint(trust: Trust, path: string): Start {
     throw new UsageError(
       `${path}: this checkpoint and the genesis file belong to different chains; delete it to start over`,
     )
-  const { height, id, time, genesisHash } = checkpointFields(text)
+  const { height, id, time, genesisHash } = fieldsOf<TrustedBlock>(text)
   const isWhole = [height, time].every((number) => Number.isSafeInteger(number) && Number(number) >= 0)
   if (!isWhole || height === undefined || time === undefined || !/^[0-9a-f]{64}$/.test(id ?? ''))
     throw new UsageError(`${path}: not a checkpoint from "diseq checkpoint"; delete it to start from genesis`)
@@ -42,9 +47,9 @@ function readCheckpoint(trust: Trust, path: string): Start {
 }
 
 /** Has no fields if the text is not a JSON object, such as an empty file. */
-function checkpointFields(text: string): Partial<TrustedBlock> {
+function fieldsOf<T>(text: string): Partial<T> {
   try {
-    return (JSON.parse(text) ?? {}) as Partial<TrustedBlock>
+    return (JSON.parse(text) ?? {}) as Partial<T>
   } catch {
     return {}
   }

@@ -4,6 +4,7 @@ import { searchBlocks } from '../../../client/consumer/delivery.ts'
 import { anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
 import { consume } from '../../../client/consumer/index.ts'
 import { worstOf } from '../../../client/core/errors.ts'
+import { escapeName } from '../../../client/core/names.ts'
 import { type CallContext, callContextOf } from '../../../client/core/options.ts'
 import { requestJson } from '../../../client/core/requests.ts'
 import { retryDuringRestart } from '../../../client/core/retries.ts'
@@ -115,7 +116,7 @@ export class Nodes implements Chain {
   ): Promise<readonly (Position | undefined)[]> {
     const { nodes, namespace = '' } = this.#options
     const ids = messages.map((message) => idOf(message) as string)
-    const items = consume({ nodes, trust: this.#verified.trust, namespace, ...range })
+    const items = consume({ nodes, trust: this.#verified.trust, namespace: escapeName(namespace), ...range })
     const found = await searchBlocks(items, new Set(ids), range.to)
     if (found === 'pruned') throw prunedFailure(range.from)
     if (found === undefined) throw new Failure(`no node has the blocks up to ${range.to}`)

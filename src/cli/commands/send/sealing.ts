@@ -8,6 +8,7 @@ import {
 } from '../../../client/index.ts'
 import { type ConsumeOptions, consume } from '../../../client/consumer/index.ts'
 import { idOf, isSealed } from '../../../client/json/outgoing.ts'
+import { escapeName } from '../../../client/core/names.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
 import { learnSetOf, rejectionOf, requireAdmission, type Terms } from '../../../sealed/bidding.ts'
 import { BidError, seal } from '../../../sealed/index.ts'
@@ -43,13 +44,20 @@ export async function sealingOf(options: SealingOptions, terminal: Terminal): Pr
   const signing = sign === undefined ? undefined : signingOf({ ...options, sign })
   if (seller === undefined) return new Sealing(client, { opensAt, bidders: undefined }, signing)
   try {
-    const terms = await readAnnouncement({ nodes, trust, namespace }, { seller, from }, terminal)
+    const terms = await readAnnouncement(
+      { nodes, trust, namespace: escapeName(namespace) },
+      { seller, from },
+      terminal,
+    )
     if (opensAt !== Infinity && opensAt !== terms.opensAt)
       throw new Failure(`--opens-at: ${new Date(opensAt).toISOString()} is not the announced deadline`)
     await requireAdmission(terms, signing?.sender, { nodes, trust })
     await learnSetOf(terms, client)
     if (signing !== undefined && options.unique !== true)
-      await refuseSecondBid({ nodes, trust, namespace, from: terms.height + 1 }, signing.sender.publicKey)
+      await refuseSecondBid(
+        { nodes, trust, namespace: escapeName(namespace), from: terms.height + 1 },
+        signing.sender.publicKey,
+      )
     return new Sealing(client, terms, signing)
   } catch (error) {
     if (!(error instanceof BidError || error instanceof RangeError)) throw error

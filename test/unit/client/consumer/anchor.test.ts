@@ -80,14 +80,17 @@ test('both verifiers hold a proof against the checkpoint, and say when nothing t
   const light = new LightClient({ ...optionsOf(chain), pageBlocks: 6 })
   await light.nextHeaders()
   const folder = tempDir(t)
+  const script = join(import.meta.dirname, '../../../../python/diseq_verify.py')
+  const python = (...args) => spawnSync('python3', ['-B', script, ...args], { encoding: 'utf8' })
+  let asSets: ReturnType<typeof python> | undefined
   const verdicts = (checkpoint, proof) => {
     const files = Object.entries({ genesis: chain.genesisJson, checkpoint, proof }).map(([name, value]) => {
       writeFileSync(join(folder, name), JSON.stringify(value))
       return join(folder, name)
     })
-    const script = join(import.meta.dirname, '../../../../python/diseq_verify.py')
-    const { stdout, stderr } = spawnSync('python3', ['-B', script, ...files], { encoding: 'utf8' })
-    assert.match(stderr, /checkpoint is a checkpoint, not a proof/)
+    const { stdout, stderr } = python(files[0], '--checkpoint', files[1], files[2])
+    asSets ??= python(...files)
+    assert.match(`${asSets.status} ${asSets.stderr}`, /^1 .*this is a checkpoint, which proves nothing/)
     const { trust } = trustCheckpoint({ trust: trustOf(chain.genesis), checkpoint })
     const ours = verifyProof({ trust, proof })
     const theirs = stdout === '' ? /refused: ([\w-]+)/.exec(stderr)[1] : JSON.parse(stdout).isUntied

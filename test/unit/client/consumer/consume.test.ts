@@ -157,7 +157,7 @@ test('a consumer stops at a fork', async () => {
 })
 
 test("a light client's tip is the last block that it has yielded", async () => {
-  const light = new LightClient(usual)
+  const light = new LightClient({ ...usual, namespace: undefined, to: undefined })
   for await (const { header } of light.followNamespace('log')) {
     assert.deepEqual([light.tip.height, light.checkpoint.height], [header.height, header.height])
     if (header.height === 7) break

@@ -72,7 +72,7 @@ test("NS11: a selection yields every matching message in the chain's order, with
   ])
     for (const options of [{}, ofOld])
       assert.deepEqual(
-        (await read({ namespaces, ...options })).lines,
+        (await read({ namespaces: namespaces.map((text) => text.replace('**', '[*]*')), ...options })).lines,
         expected(namespaces),
         String(namespaces),
       )
@@ -89,7 +89,7 @@ test('a selection resumes from every cursor, in any spelling, and a changed one 
   const message = 'cursor: it belongs to the selection ["acme/*","e"], not to the selection ["acme/*"]'
   await assert.rejects(read({ namespaces: ['acme/*'], cursor }), { name: 'RangeError', message })
   await assert.rejects(read({ namespace: 'e', cursor }), /not to the namespace "e"/)
-  const literal = (await read({ namespace: 'acme/*' })).items[0].cursor
+  const literal = (await read({ namespace: 'acme/[*]' })).items[0].cursor
   await assert.rejects(read({ namespaces: ['acme/*'], cursor: literal }), /belongs to the namespace/)
   assert.deepEqual((await read({ namespaces: ['e'] })).items, (await read({ namespace: 'e' })).items)
 })
@@ -110,15 +110,13 @@ test('an invalid selection is refused by the consumer and by the node', async ()
   assert.equal(await statusOf(['a'], '&prefix=b'), 400)
 })
 
-test('a pattern given as the one namespace stays a name, and gets a warning if it has no messages', async () => {
-  const warnings: string[] = []
-  const onFailure = ({ message }) => warnings.push(message)
-  assert.equal((await read({ namespace: 'acme/*', onFailure })).lines.length, expected(['acme/**']).length)
-  assert.deepEqual((await read({ namespace: 'bolt/*', onFailure })).lines, [])
-  assert.match(warnings.join('\n'), /^"bolt\/\*" is read as a name, .*"namespaces"$/)
+test('a pattern is refused as the one namespace, and "[*]" spells a name that ends in a star', async () => {
+  assert.equal((await read({ namespace: 'acme/[*]' })).lines.length, expected(['acme/**']).length)
+  await assert.rejects(read({ namespace: 'acme/*' }), /^RangeError: namespace: .* is a pattern.*"namespaces"/)
+  await assert.rejects(read({ namespaces: ['acme/[*]', 'e'] }), /cannot be part of a list/)
 })
 
-test('a consumer skips a node that is too old or proves a narrower selection, and stops if all are too old', async () => {
+test('a consumer skips a node that lacks the route, or proves a narrower selection', async () => {
   const rewritten = (url: string) =>
     url.startsWith('http://old')
       ? url.replace('http://old', 'http://node').replace('selection-proofs', 'unknown')
@@ -131,9 +129,7 @@ test('a consumer skips a node that is too old or proves a narrower selection, an
   }
   const { lines } = await read({ ...options, nodes: ['http://old', 'http://narrow', 'http://node'] })
   assert.deepEqual(lines, expected(options.namespaces))
-  assert.match(failures.join('\n'), /old is too old .*\n.*narrow sent an invalid proof: other-namespace/)
-  const message = 'http://old is too old to prove several namespaces or a pattern; upgrade it'
-  await assert.rejects(read({ ...options, nodes: ['http://old'] }), { code: 'refused', message })
+  assert.match(failures.join('\n'), /http:\/\/old .*\n.*narrow sent an invalid proof: other-namespace/)
   const client = new Client({ nodes: ['http://old', 'http://node'], fetch: options.fetch })
   assertProven(
     verifySelection({ trust: chain.trust, proof: await client.selectionProof(['e*'], { from: 1 }) }),

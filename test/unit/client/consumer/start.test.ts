@@ -196,22 +196,30 @@ test("a node of another chain does not stop the search for the start while the c
   }
 })
 
-test('a start may be a date, but no time in seconds', async () => {
+test('a start may be a date, but no time in seconds and no duration', async () => {
   const options = optionsOf(await aNode(4, ['a']), { to: 1 })
   const first = async (since) => (await consume({ ...options, since }).next()).value
-  for (const since of ['2001-01-31', 1, 1e9 - 1, 1e10]) assert.equal(textOf(await first(since)), '1 a')
+  for (const since of ['2001-01-31', 0, new Date(1), 1e12]) assert.equal(textOf(await first(since)), '1 a')
   assert.equal((await first(' 2026-01-31\n')).cursor.since, Date.UTC(2026, 0, 31))
   for (const since of [1e9, 1_800_000_000.5, new Date(1_800_000_000), '1800000000'])
     await assert.rejects(first(since), /^RangeError: since: this looks like seconds/)
+  for (const since of [1, 3_600, '3600', 1e12 - 1])
+    await assert.rejects(first(since), /^RangeError: since: this looks like a duration/)
 })
 
-test('a name that looks mistyped gets no warning if it has messages', async () => {
+test('a comma or an inner star needs brackets, and quotes get a warning unless they match', async () => {
   const node = await aNode(4, [])
-  await node.makeBlock([aMessage('a', { namespace: 'a,b' }), aMessage('b', { namespace: 'x*y/z' })])
+  await node.makeBlock(['a,b', 'x*y/z', "it's'"].map((namespace) => aMessage('a', { namespace })))
   const warnings = []
   const onFailure = ({ message }) => warnings.push(message)
-  for (const subject of [{ namespace: 'a,b' }, { namespaces: ['a,b', 'x*y/*'] }, { namespace: '"log"' }])
-    await Array.fromAsync(consume(optionsOf(node, { namespace: undefined, ...subject, to: 1, onFailure })))
+  const countOf = async (subject) =>
+    (await Array.fromAsync(consume(optionsOf(node, { namespace: undefined, ...subject, to: 1, onFailure }))))
+      .length - 1
+  assert.equal(await countOf({ namespace: 'a[,]b' }), 1)
+  assert.equal(await countOf({ namespaces: ['a[,]b', 'x[*]y/*', "it's'"] }), 3)
+  await assert.rejects(countOf({ namespace: 'a,b' }), /a comma does not separate names; .*"\[,\]"/)
+  await assert.rejects(countOf({ namespaces: ['x*y/*'] }), /only a final "\*" is a wildcard/)
+  assert.equal(await countOf({ namespace: '"log"' }), 0)
   assert.deepEqual(warnings, [
     '"\\"log\\"" matches no message so far; it starts or ends with whitespace or a quote',
   ])
