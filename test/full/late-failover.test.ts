@@ -20,7 +20,7 @@ test('a payment is final once, although its client meets a new pruning node eras
   await enableEras(network, new Operators(t))
   const follower = await network.addFollower(validator)
   const [atValidator, atFollower] = [validator, follower].map(
-    ({ url }) => new Client({ nodes: [url], busyTimeoutMs: 0 }),
+    ({ url }) => new Client({ nodes: [url], busyTimeoutMs: 0, repeatsAreRetries: true }),
   )
   const reported = []
   let isValidatorHidden = false
@@ -35,6 +35,8 @@ test('a payment is final once, although its client meets a new pruning node eras
   const expiresAt = (await atValidator.status()).finalHeight + 10
   const old = [payment('plain'), payment('expiring', { expiresAt })]
   const ids = (await client.send(old)).map(({ id }) => id)
+  // The client never learns that they are final.
+  isValidatorHidden = true
   let height = 0
   while (height < 125)
     [{ height }] = await atValidator.send({ data: Buffer.from(`${height}`) }, { wait: true })
@@ -56,7 +58,6 @@ test('a payment is final once, although its client meets a new pruning node eras
   })
   assert.equal((await lookup.json()).reasonCode, 'catching-up')
   await assert.rejects(atFollower.send(payment('early')), { status: 503, mayBecomeFinal: false })
-  isValidatorHidden = true
   await Promise.all([client.send(payment('last'), { wait: true }), validator.start()])
 
   assert.deepEqual(reported.toSorted(), ids.toSorted())
