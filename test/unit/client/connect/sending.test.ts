@@ -132,6 +132,16 @@ test('a node of release 0.9.0 proves each message, or gets none that it could no
   assert.deepEqual(writer.texts(), ['b'])
 })
 
+test('a wait for an id fails at once if no node will prove it', async () => {
+  const { diseq, finalize } = await aNetwork((path, pass) =>
+    path.endsWith('/proofs') ? problem(410, 'pruned') : pass(),
+  )
+  const sender = await connect({ ...diseq.options, trust: undefined })
+  const sending = sender.send(entry('a'), { wait: 'final' })
+  await finalize()
+  await assert.rejects(diseq.wait(await sending), { status: 410 })
+})
+
 test('close waits until what was sent is final, or names what is not', async () => {
   const { diseq, finalize } = await aNetwork()
   await diseq.send(entry('a'))
