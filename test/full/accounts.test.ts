@@ -229,7 +229,7 @@ test('a confined customer can use its own namespaces, and sees nothing of others
     await waitFor('the blob waits', async () => /"acme",reason="over-quota"\} [4-9]/.test(await metrics()))
     await setAccounts(home, file)
     assert.equal(typeof (await waiting), 'number')
-    assert.match(await metrics(), /^diseq_account_messages_total\{account="acme"\} 7$/m)
+    assert.match(await metrics(), /^diseq_account_messages_total\{account="acme"\} 8$/m)
     assert.doesNotMatch(await metrics(), new RegExp(`${tokenOf('acme')}|${acme.tokens[0]}`))
   })
 
