@@ -20,6 +20,7 @@ from ._replica_sql import ReplicaError, row_of, text_of
 from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
+from ._verifier.subjects import unescaped_pattern
 
 if TYPE_CHECKING:
     import sqlite3
@@ -70,7 +71,8 @@ class Request:
             raise ValueError('submit needs a key to sign with: pass sender=diseq.Sender.load(file) to replicate')
         if not isinstance(key, str) or not key:
             raise ValueError('key: expected a non-empty string')
-        name, names = require_message(message).namespace, host.application.namespaces
+        name = require_message(message).namespace
+        names = [str(unescaped_pattern(each)) for each in host.application.namespaces]
         # The replica would never see such a message, so the call would never end.
         if not name or not any(name.startswith(each[:-1]) if each[-1] == '*' else name == each for each in names):
             raise ValueError(f'namespace: expected one that the replica reads, got {name!r}')

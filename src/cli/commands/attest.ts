@@ -106,6 +106,8 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
       '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
   if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
+  if (after !== undefined && given.genesis === undefined && nodesOf(given).length > 1)
+    throw new UsageError('--after with several nodes requires --genesis, to verify what they report')
   const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
   if (after !== undefined) return printChanges(after, options, nodesOf(given))

@@ -1,5 +1,6 @@
 // The rules of `Replica.submit`. It stores nothing: the key travels in the message, and every replica skips a repeat, so
 // signing again is always safe.
+import { unescapePatterns } from '../core/names.ts'
 import { isBytes, isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
@@ -108,7 +109,7 @@ export class Requests {
     const isRead = (name: string) =>
       name.endsWith('*') ? namespace.startsWith(name.slice(0, -1)) : namespace === name
     // The replica would never see such a message, so the call would never end.
-    if (typeof namespace !== 'string' || !this.#host.namespaces.some(isRead))
+    if (typeof namespace !== 'string' || !unescapePatterns(this.#host.namespaces).some(isRead))
       throw new RangeError(`namespace: expected one that the replica reads, got ${JSON.stringify(namespace)}`)
     // A node refuses it with the status of an expired message.
     if (isReserved({ namespace }))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { diseq } from '../../support/operators.ts'
+import { AttestingWorld } from '../../support/ethereum/attesting-world.ts'
+import { diseq, Operators } from '../../support/operators.ts'
 
 test('wrong calls of attest are refused with a sentence, before a node is asked', async () => {
   const address = `0x${'Ab'.repeat(20)}`
@@ -13,6 +14,7 @@ test('wrong calls of attest are refused with a sentence, before a node is asked'
     [['--attesters'], /requires --genesis/],
     [['--record', '1', '--recorded'], /requires a message id/],
     [['--check', '0x12'], /hex-encoded list/],
+    [['--after', '1', '--node', 'http://a', '--node', 'http://b'], /several nodes requires --genesis/],
     [['--after', 'soon'], /hex-encoded list/],
     [['--record', '1', '--list', '0x12'], /hex-encoded list/],
     [['--contract', '--list', list], /calls with signatures/],
@@ -36,4 +38,30 @@ test("an inbox's deployment warns of a start that may be pruned", async () => {
     (await diseq(['attest', '--inbox', 'ab'.repeat(20), '--namespace', ...args])).err
   assert.match(await notesOf('a'), /starts at block 1/)
   assert.equal(await notesOf('a', '--height', '5'), '')
+})
+
+test('--after with the genesis file calls no contract up to date whose validators have changed', async (t) => {
+  const world = await AttestingWorld.create([1, 1, 1, 1])
+  await world.start([0, 1, 2, 3])
+  await world.pass()
+  const replies: unknown[] = []
+  const firstOf = (body: unknown) => replies.push(body) && replies[0]
+  const replayLists = (path: string, body: unknown) => (path === '/v1/attesters' ? firstOf(body) : body)
+  t.mock.method(globalThis, 'fetch', world.clientOf(t, () => 0, replayLists).fetch)
+  const genesis = new Operators(t).file('genesis.json', world.chain.genesisText)
+  const after = async () => {
+    const { code, err } = await diseq([
+      'attest',
+      '--after',
+      '1',
+      '--genesis',
+      genesis,
+      '--node',
+      'http://node',
+    ])
+    return `${code} ${err}`
+  }
+  assert.match(await after(), /^0 The contract is up to date/)
+  await world.change([2, 1, 1, 0])
+  assert.match(await after(), /^1 .*the validators changed at block 4/)
 })

@@ -42,8 +42,6 @@ export async function printChanges(
   nodes: readonly string[],
 ): Promise<void> {
   const { node, terminal, genesis } = options
-  if (genesis === undefined && nodes.length > 1)
-    throw new UsageError('--after with several nodes requires --genesis, to verify what they report')
   const { calls, isComplete, staleReason } = await attesterChanges({
     nodes: [node],
     after,

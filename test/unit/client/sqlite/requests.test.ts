@@ -252,6 +252,13 @@ test('a request ends at a refusal, at its signal and at close', async (t) => {
   await Promise.all([replica.close(), closed])
 })
 
+test('a replica takes a request for a name that its options spell with brackets', async (t) => {
+  const log = logOf('before')
+  const { replica } = start(t, log, ':memory:', { namespaces: ['a[,]b'] })
+  await replica.submit({ namespace: 'a,b', data: 'a' }, { key: 'k' })
+  assert.equal(log.sent.length, 1)
+})
+
 test('nothing is sent that the replica would not read', async (t) => {
   const log = logOf('before')
   const { replica, submit, lines } = start(t, log, ':memory:', { from: 3 })
