@@ -46,6 +46,7 @@ export class Lane {
   /** The nodes that were of no use since the last progress. Behind a load balancer, a handshake looks for another. */
   readonly #avoided = new Set<string | undefined>()
   #repeats = 0
+  #wasRenewed = false
   #stallMs = patienceMs
   #isSearching = false
   /** The node that takes over from a stalled link. */
@@ -82,6 +83,7 @@ export class Lane {
     link.watcherBell.ring()
     if (link.hasSettled) {
       link.hasSettled = false
+      this.#wasRenewed = false
       this.#stallMs = patienceMs
       this.#repeats = 0
       this.#avoided.clear()
@@ -165,9 +167,13 @@ export class Lane {
     const error = result instanceof ClientError ? result : undefined
     if (link?.hasAcknowledged) failures.noteKnownNodes()
     if (link !== undefined && (result === 'refused' || error instanceof Busy)) this.#left.set(node, link)
-    // After a restart the same address is as good as any.
-    if (result === undefined || result === 'stale' || (error?.status === 412 && link?.hasAcknowledged))
+    if (result === undefined) return undefined
+    // After a restart the same address is as good as any, unless the last such link has settled nothing.
+    const isRenewal = result === 'stale' || (error?.status === 412 && link?.hasAcknowledged)
+    if (isRenewal && (link?.hasSettled || !this.#wasRenewed)) {
+      this.#wasRenewed = true
       return undefined
+    }
     const isNewNode =
       link === undefined
         ? this.#repeats++ < handshakeRepeats
@@ -181,7 +187,11 @@ export class Lane {
     this.#avoided.clear()
     this.#order = [...this.#order.filter((other) => other !== node), node]
     const thrown = await failures.note(node, error, link?.refused)
-    if (error !== undefined || [...(link?.refused.keys() ?? [])].some((entry) => queue.has(entry)))
+    if (
+      error !== undefined ||
+      isRenewal ||
+      [...(link?.refused.keys() ?? [])].some((entry) => queue.has(entry))
+    )
       this.#retryAtMs.set(node, context.now() + (error instanceof Busy ? error.waitMs : pauseMs))
     return thrown
   }

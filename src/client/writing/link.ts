@@ -8,6 +8,7 @@ import type { CallContext, OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
 import { childOf } from '../core/signals.ts'
+import type { NodeStatus } from '../json/replies.ts'
 import type { Anchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { maxMessagesPerRequest, type Watermark } from './lookup.ts'
@@ -31,6 +32,8 @@ export interface Handshake {
   readonly node: string
   readonly nodeId: string | undefined
   readonly isReady: boolean
+  /** Whether the node knows of blocks that it lacks. */
+  readonly isBehind: boolean
   /** False for a node of release 0.9.0 at which the account may read nothing, because its proofs contain the messages. */
   readonly canProve: boolean
 }
@@ -51,7 +54,8 @@ export async function shakeHands(
   const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
-  const found = { node, nodeId, isReady: Object(status.body).isReady !== false }
+  const { isReady, isBehind } = bodyOf<Partial<NodeStatus>>(status)
+  const found = { node, nodeId, isReady: isReady !== false, isBehind: isBehind === true }
   if (anchor.sets === undefined || status.settled !== undefined) return { ...found, canProve: true }
   const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)
   return { ...found, canProve: account === undefined || bodyOf<AccountReply>(account).read !== 'none' }
@@ -95,6 +99,7 @@ export class Link implements QueueReader {
   readonly node: string
   readonly nodeId: string | undefined
   readonly canProve: boolean
+  readonly isBehind: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
   /** The entries that it has acknowledged, in order, with their tickets: Infinity if it gave none. */
@@ -124,7 +129,7 @@ export class Link implements QueueReader {
   /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
   constructor(
     sending: Sending,
-    { node, nodeId, canProve }: Handshake,
+    { node, nodeId, canProve, isBehind }: Handshake,
     { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
   ) {
     const { context, queue } = sending
@@ -132,6 +137,7 @@ export class Link implements QueueReader {
     this.node = node
     this.nodeId = nodeId
     this.canProve = canProve
+    this.isBehind = isBehind
     this.startedAtMs = this.activeAtMs = context.now()
     this.headSinceMs = earlier?.headSinceMs ?? this.startedAtMs
     this.#wants = wants
@@ -183,6 +189,13 @@ export class Link implements QueueReader {
   refuse(entries: Iterable<Entry>, error: ClientError): void {
     for (const entry of entries) if (this.due.has(entry)) this.refused.set(entry, error)
     this.#lastCall = Math.min(this.#lastCall, this.sending.queue.callCount)
+  }
+
+  /** Takes back an entry that the node has acknowledged, and now reports as refused. */
+  revoke(entry: Entry, error: ClientError): void {
+    if (this.held.delete(entry)) this.due.add(entry)
+    this.refuse([entry], error)
+    this.writerBell.ring()
   }
 
   /** The oldest entries that the node lacks. It skips a paused or refused one, with all that must follow it.

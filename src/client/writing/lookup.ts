@@ -92,22 +92,17 @@ export async function lookUp(
   return { states: states.map(ifProven), watermark }
 }
 
-/** Asks all nodes, and returns the most advanced state of each message. A node that fails is skipped.
- *  @param onNoAnswer gets the errors if all have failed. */
+/** Asks all nodes, and returns the most advanced state of each message. A node that fails is skipped. */
 export async function lookUpEverywhere(
   context: CallContext,
   anchor: Anchor,
   ids: readonly MessageId[],
-  onNoAnswer?: (errors: readonly ClientError[]) => void,
 ): Promise<Map<MessageId, KnownState>> {
   const ranks = ['unknown', 'expired', 'refused', 'pending', 'final']
   const best = new Map<MessageId, KnownState>(ids.map((id) => [id, { id, state: 'unknown' }]))
   for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
     const query = { ids: ids.slice(at, at + maxMessagesPerRequest), isProven: true }
-    const { answers, errors } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) =>
-      lookUp(own, anchor, query),
-    )
-    if (answers.length === 0) onNoAnswer?.(errors)
+    const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) => lookUp(own, anchor, query))
     for (const known of answers.flatMap(({ states }) => states))
       if (ranks.indexOf(known.state) > ranks.indexOf(best.get(known.id)?.state ?? ''))
         best.set(known.id, known)

@@ -2,6 +2,7 @@
 // results. It makes no request: links take entries from it, and report what their nodes say.
 import type { MessageId } from '../../types/index.ts'
 import { areAdjacent } from '../../util/adjacent.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { ClientError, withOutcome } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import type { MessageState } from '../json/replies.ts'
@@ -14,6 +15,7 @@ const windowBytes = 32 * 1024 * 1024
 const overheadBytes = { entry: 400, message: 100 } as const
 /** How many messages of failed calls are remembered. The retry of an older one fails as a duplicate. */
 const failedMax = 1_000_000
+const lostMax = 10_000
 
 /** What the queue keeps up to date in a link. */
 export interface QueueReader {
@@ -23,11 +25,13 @@ export interface QueueReader {
 
 export class Queue {
   readonly readers = new Set<QueueReader>()
+  /** Messages of successful calls that were given up while nobody waited, until a wait or a flush has told the program. */
+  readonly lost = new BoundedMap<MessageId, MessageState>(lostMax)
+  readonly refusesRepeats: boolean
   callCount = 0
   /** When an entry was last acknowledged or settled, on the client's clock. */
   progressAtMs = 0
   readonly #context: CallContext
-  readonly #refusesRepeats: boolean
   /** In the order of their first writes, which in each namespace is that of the calls. */
   readonly #written = new Set<Entry>()
   readonly #unwritten = new Set<Entry>()
@@ -38,7 +42,7 @@ export class Queue {
 
   constructor(context: CallContext, { repeatsAreRetries }: { readonly repeatsAreRetries: boolean }) {
     this.#context = context
-    this.#refusesRepeats = !repeatsAreRetries
+    this.refusesRepeats = !repeatsAreRetries
   }
 
   get isEmpty(): boolean {
@@ -69,7 +73,7 @@ export class Queue {
     const inCall = repeatsIn(ids)
     const isQueued = (id: MessageId | undefined) =>
       this.#byId.get(id)?.hasFailed === false && !this.#failed.has(id)
-    const duplicates = this.#refusesRepeats ? plain.filter((at) => inCall.has(at) || isQueued(ids[at])) : []
+    const duplicates = this.refusesRepeats ? plain.filter((at) => inCall.has(at) || isQueued(ids[at])) : []
     if (duplicates.length > 0) throw duplicateError(this.#node, { duplicates, stored: [], ids: [] })
     for (const at of inCall) states[at] = { ...(states[at] as MessageState), isDuplicate: true }
     for (const [at, id] of ids.entries()) if (id !== undefined) this.#index(entry, at, id)
@@ -174,6 +178,7 @@ export class Queue {
   /** Makes a message findable, and lets it inherit the age of an equal one that a node may have. */
   #index(entry: Entry, at: number, id: MessageId): void {
     const earlier = this.#byId.get(id)
+    if (this.lost.size > 0) this.lost.delete(id)
     const since = this.#failed.get(id) ?? (earlier === entry ? undefined : earlier?.since)
     if (earlier === undefined || earlier.hasFailed || this.#failed.has(id)) this.#byId.set(id, entry)
     if (since === undefined || since === Infinity) return
@@ -194,7 +199,7 @@ export class Queue {
 
   /** The entry stays for its other messages, and its call leaves no record, so that a retry fails in the same way. */
   #refuseRepeats(entry: Entry, node: string): void {
-    const repeats = this.#refusesRepeats ? entry.repeats : []
+    const repeats = this.refusesRepeats ? entry.repeats : []
     if (repeats.length === 0) return
     for (const caller of entry.callers)
       if (caller.onAccepted !== undefined) caller.reject(errorForRepeats(entry, node, repeats))
@@ -211,16 +216,16 @@ export class Queue {
   }
 
   /** Reports those of the messages that no caller is about to be told of. */
-  #reportLost(
-    { callers, states }: Entry,
-    indexes: readonly number[],
-    why: Pick<ClientError, 'node' | 'message'>,
-  ): void {
-    const awaited = new Set([...callers].map(({ at }) => at))
-    const ids = indexes.flatMap((at) =>
-      awaited.has(undefined) || awaited.has(at) ? [] : (states[at] as MessageState).id,
+  #reportLost(entry: Entry, indexes: readonly number[], why: Pick<ClientError, 'node' | 'message'>): void {
+    const awaited = new Set([...entry.callers].map(({ at }) => at))
+    const untold = awaited.has(undefined) ? [] : indexes.filter((at) => !awaited.has(at))
+    const states = untold.map((at) => entry.states[at] as MessageState)
+    if (!entry.hasFailed) for (const state of states) this.lost.set(state.id, state)
+    this.#context.endpoints.reports.noteLost(
+      why.node,
+      states.map(({ id }) => id),
+      why.message,
     )
-    this.#context.endpoints.reports.noteLost(why.node, ids, why.message)
   }
 
   #noteFailed(entry: Entry): void {

@@ -42,6 +42,8 @@ export async function onRefusal(
   if (link.sending.anchor.sets !== undefined) link.isDoubted = true
   if (entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined)
     await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
+  // With a genesis file, one node's word does not undo another's acknowledgement, or its own.
+  else if (entry.isAcknowledged && link.isDoubted) link.refuse([entry], own)
   else await giveUp(link.sending, new Map([[entry, own]]))
   return undefined
 }

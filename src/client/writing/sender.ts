@@ -1,5 +1,6 @@
 // A client's one way to send. Callers add an entry to the queue and wait. Nothing that they do reaches a request, so recovery
 // goes on when their time is up (protocol CL2). Only waiting callers keep the process alive.
+import type { MessageId } from '../../types/index.ts'
 import { timerMaxMs } from '../core/durations.ts'
 import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
 import type { CallContext, ClientOptions } from '../core/options.ts'
@@ -92,6 +93,9 @@ export class Sender implements Sending {
 
   /** Waits for a message that a node may have from this client. Undefined if it is not in the queue. */
   follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState> | undefined {
+    const lost = this.queue.lost.get(id as MessageId)
+    this.queue.lost.delete(id as MessageId)
+    if (lost !== undefined && lost.state !== 'pending') return Promise.resolve(lost)
     const entry = this.queue.find(id)
     if (entry === undefined || entry.copies === 0) return undefined
     const at = entry.states.findIndex((state) => state.id === id)
@@ -104,7 +108,7 @@ export class Sender implements Sending {
   async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
     const { context, queue } = this
     const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged && !hasFailed)
-    if (entries.length === 0) return
+    if (entries.length === 0 && queue.lost.size === 0) return
     const [call, startMs] = [childOf(signal), context.now()]
     // A stalled node must be replaced before the wait ends, however short `busyTimeoutMs` is.
     const idleMaxMs = Math.max(context.busyTimeoutMs, 2 * patienceMs)
@@ -118,7 +122,9 @@ export class Sender implements Sending {
     call.abort()
     const isLost = (at: number) => (each: MessageState) =>
       each.state !== 'final' && (each.state !== 'pending' || results[at]?.status === 'rejected')
-    const ids = entries.flatMap(({ states }, at) => states.filter(isLost(at)).map(({ id }) => id))
+    const failed = entries.flatMap(({ states }, at) => states.filter(isLost(at)).map(({ id }) => id))
+    const ids = [...new Set([...queue.lost.keys(), ...failed])]
+    queue.lost.clear()
     if (ids.length === 0) return
     const cause = results.find((result) => result.status === 'rejected')?.reason
     const { code = 'refused', node = this.#node, message = 'they have expired or were refused' } = cause ?? {}

@@ -102,7 +102,7 @@ function partsOf(entries: Iterable<Entry>, isWanted: (entry: Entry) => boolean):
   let room = maxMessagesPerRequest
   for (const entry of entries) {
     if (!isWanted(entry)) continue
-    const indexes = entry.open
+    const indexes = entry.open.slice(0, maxMessagesPerRequest)
     room -= indexes.length
     if (room < 0) break
     parts.push({ entry, indexes })
@@ -120,7 +120,7 @@ async function ask(
   const query = { ids: idsOf(parts), isProven: isAwaited, waitMs }
   const lookup = await link.ask((context) => lookUp(context, anchor, query))
   link.watermark = lookup.watermark
-  const states = isAwaited ? await confirmed(link, parts, lookup.states) : lookup.states
+  const states = await confirmed(link, parts, lookup.states)
   if (!isAwaited)
     await spotCheck(
       link,
@@ -162,8 +162,8 @@ function randomOf<T>(items: readonly T[]): T {
   return items[Math.floor(Math.random() * items.length)] as T
 }
 
-/** A node's word that a message has expired makes a program sign it again. With a genesis file, it counts only once the
- *  anchor has passed the expiry, and no other node proves the message final. */
+/** With a genesis file, one node's word never ends a message, because the program may then sign it again. An expiry counts
+ *  once the anchor has passed it, and no node proves the message final. Any other such word is only that node's refusal. */
 async function confirmed(
   link: Link,
   parts: readonly Part[],
@@ -171,15 +171,22 @@ async function confirmed(
 ): Promise<readonly KnownState[]> {
   const { anchor } = link.sending
   const { node } = link
-  if (anchor.sets !== undefined && states.some(({ state }) => state === 'expired')) {
-    await link.ask((context) => anchor.update(context))
-    const expiries = parts.flatMap(({ entry, indexes }) =>
-      indexes.map((at) => entry.fieldsOf(at).expiresAt ?? Infinity),
+  const isNegative = ({ state }: KnownState) => state === 'expired' || state === 'refused'
+  if (anchor.sets === undefined || !states.some(isNegative)) return states
+  await link.ask((context) => anchor.update(context))
+  const messages = parts.flatMap(({ entry, indexes }) => indexes.map((at) => ({ entry, at })))
+  const credible = states.map((known, position): KnownState => {
+    const { entry, at } = messages[position] as (typeof messages)[number]
+    if (!isNegative(known)) return known
+    if (known.state === 'expired' && (entry.fieldsOf(at).expiresAt ?? Infinity) <= anchor.height) return known
+    const why = typeof known.reason === 'string' ? `: ${known.reason}` : ''
+    link.revoke(
+      entry,
+      new ClientError('refused', `${node} reports the message as ${known.state}${why}`, { node, index: at }),
     )
-    if (states.some(({ state }, at) => state === 'expired' && (expiries[at] as number) > anchor.height))
-      throw new ClientError('bad-reply', `${node} reports a message as expired before its expiry`, { node })
-  }
-  return withSecondOpinion(link.sending, states)
+    return { id: known.id, state: 'pending' }
+  })
+  return withSecondOpinion(link.sending, credible)
 }
 
 /** Runs `retire`, and restarts the link's stall timer if its oldest entry has gone. */

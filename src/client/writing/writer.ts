@@ -61,7 +61,7 @@ async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined
 }
 
 function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | undefined> | undefined {
-  return refuseUnprovable(link, entries) ? undefined : link.ask((own) => post(own, link, entries))
+  return holdBack(link, entries) ? undefined : link.ask((own) => post(own, link, entries))
 }
 
 /** Lets the callers that were just woken make their next calls, so that those share a request. A result takes a few
@@ -70,17 +70,27 @@ async function yieldToCallers(): Promise<void> {
   for (let turn = 0; turn < 16; turn++) await undefined
 }
 
-/** A wait must not fail after its messages are sent, only because the node cannot prove them. */
-function refuseUnprovable(link: Link, entries: readonly Entry[]): boolean {
-  if (link.canProve) return false
-  const isUnprovable = (entry: Entry) => entry.copies === 0 && entry.hasCaller('finality')
-  if (!entries.some(isUnprovable)) return false
-  const sentence = `${link.node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or do not wait for finality`
-  link.refuse(
-    [...link.due].filter(isUnprovable),
-    new ClientError('refused', sentence, { node: link.node, status: 403 }),
-  )
-  return true
+/** Keeps first writes from a node that could accept them, but could not give their callers the right result.
+ *  @returns whether it has done so for one of `entries`. */
+function holdBack(link: Link, entries: readonly Entry[]): boolean {
+  const { node, canProve, isBehind, sending } = link
+  const refuse = (isUnfit: (entry: Entry) => boolean, error: ClientError) => {
+    const isHeldBack = (entry: Entry) => entry.copies === 0 && isUnfit(entry)
+    if (entries.some(isHeldBack)) link.refuse([...link.due].filter(isHeldBack), error)
+  }
+  if (!canProve) {
+    const sentence = `${node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or do not wait for finality`
+    refuse(
+      (entry) => entry.hasCaller('finality'),
+      new ClientError('refused', sentence, { node, status: 403 }),
+    )
+  }
+  if (isBehind && sending.queue.refusesRepeats) {
+    const sentence = `${node} is catching up, so it cannot tell whether a message without a timestamp is a repeat`
+    const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
+    refuse(({ plain }) => plain.length > 0, new Busy(new ClientError('busy', sentence, { node }), pause))
+  }
+  return link.refused.size > 0 && entries.some((entry) => link.refused.has(entry))
 }
 
 /** Posts the entries, and repeats that while the whole node is busy or a load balancer picks another. */

@@ -100,7 +100,11 @@ export default [
   },
   {
     name: 'close-does-not-wait',
-    patch: { file: 'client/writing/sender.ts', from: 'if (entries.length === 0) return', to: 'return' },
+    patch: {
+      file: 'client/writing/sender.ts',
+      from: 'if (entries.length === 0 && queue.lost.size === 0) return',
+      to: 'return',
+    },
     killedBy: 'close waits until what was sent is final',
   },
 ] satisfies Mutant[]

@@ -179,3 +179,72 @@ test('a process exits although its messages are pending, or its node has gone', 
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
   assert.equal(stdout.split('\n').length, 3)
 })
+
+test('close throws for a message that has expired in the background, unless a wait has told the program', async () => {
+  for (const isTold of [false, true]) {
+    const reported = []
+    const { node, diseq } = await aNetwork(undefined, { onFailure: ({ ids }) => reported.push(...ids) })
+    const { id } = await diseq.send(entry('late', { expiresAt: 1 }))
+    await node.chain.builder.addBlock({ messages: [] })
+    node.expire(id, 'too late')
+    await waitFor('the report', () => reported.includes(id))
+    if (isTold) await assert.rejects(diseq.wait(id), { name: 'NotSequencedError' })
+    assert.deepEqual(await diseq.close().catch(({ ids }) => ids), isTold ? undefined : [id])
+  }
+})
+
+/** A connection whose first node misbehaves, and whose second is honest. */
+async function withTwoNodes(misbehave) {
+  const chain = await provenChain({ validatorCount: 1 })
+  const [first, honest] = [new ChainNode(chain), new ChainNode(chain)]
+  const reach = fetchOf({ 'http://a': first, 'http://b': honest })
+  const fetch = async (url, init) =>
+    (url.startsWith('http://a') && (await misbehave(url, first))) || reach(url, init)
+  const diseq = await connect({
+    nodes: ['http://a', 'http://b'],
+    fetch,
+    trust: chain.trust,
+    onFailure: () => {},
+  })
+  const finalize = async () => {
+    await waitFor('the honest node', () => honest.waiting.length > 0)
+    await honest.makeBlock()
+    honest.finalise()
+  }
+  return { diseq, finalize }
+}
+
+const reporting = (state) => (_url, node) => {
+  node.messageStates = async (ids) => ids.map(() => ({ state, reason: 'because' }))
+}
+const tricks = {
+  'reports it as refused': reporting('refused'),
+  'reports it as expired too early': reporting('expired'),
+  'claims a restart at each lookup': (url) => /states|proofs/.test(url) && problem(412, 'other-node'),
+  'refuses its resend': (url, node) => {
+    if (/states|proofs/.test(url)) return problem(412, 'other-node')
+    return url.includes('/messages?') && node.waiting.length > 0 && problem(422, 'invalid-body')
+  },
+}
+for (const [name, trick] of Object.entries(tricks))
+  test(`a message reaches an honest node if its first node ${name}`, async () => {
+    for (const wait of ['final', undefined] as const) {
+      const { diseq, finalize } = await withTwoNodes(trick)
+      await Promise.all([diseq.send(entry('a', { expiresAt: 9 }), { wait }), finalize()])
+      await assert.doesNotReject(diseq.close())
+    }
+  })
+
+test("a wait for another program's message does not end with one node's word that it has expired", async () => {
+  const { diseq } = await withTwoNodes(reporting('expired'))
+  await assert.rejects(diseq.wait('ab'.repeat(32)), { name: 'ClientError', mayBecomeFinal: true })
+})
+
+test('a node that is behind gets no message that may be a repeat', async () => {
+  const { diseq, finalize } = await withTwoNodes((_url, node) => {
+    const status = { ...node.status(), isReady: false, isBehind: true }
+    node.status = () => status
+  })
+  await Promise.all([diseq.send(entry('tick')), finalize()])
+  await assert.doesNotReject(diseq.close())
+})
