@@ -84,7 +84,9 @@ function replicateText(): string {
   ].join('\n\n')
 }
 
-function classText({ name, comment, members }: Declaration): string {
+function classText({ name, comment, members: own }: Declaration): string {
+  const reads = declarationsOf(sourceOf('client/reading/read-client.ts')).get('ReadClient')?.members ?? []
+  const members = name === 'Client' ? [...own, ...reads] : own
   const intro = comment === '' ? '' : `${comment}\n\n`
   const raw = name === 'Client' ? members.filter(({ signature }) => rawMethods.test(signature)) : []
   const usual = members.filter((member) => !raw.includes(member))

@@ -8,7 +8,6 @@ import type { CallContext, OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
 import { childOf } from '../core/signals.ts'
-import type { NodeStatus } from '../json/replies.ts'
 import type { Anchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { maxMessagesPerRequest, type Watermark } from './lookup.ts'
@@ -54,7 +53,7 @@ export async function shakeHands(
   const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
-  const { isReady, isBehind } = bodyOf<Partial<NodeStatus>>(status)
+  const { isReady, isBehind } = bodyOf<{ readonly isReady?: boolean; readonly isBehind?: boolean }>(status)
   const found = { node, nodeId, isReady: isReady !== false, isBehind: isBehind === true }
   if (anchor.sets === undefined || status.settled !== undefined) return { ...found, canProve: true }
   const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)

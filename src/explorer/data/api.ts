@@ -1,6 +1,6 @@
 // HTTP requests to the node that serves the explorer, and to nodes that the user compares it with.
-import { Client } from '../../client/index.ts'
 import { Shortfall } from '../../client/reading/latest.ts'
+import { ReadClient } from '../../client/reading/read-client.ts'
 import { escapeInvisible } from '../../util/visible-text.ts'
 import { syncClock } from './clock.ts'
 import { reloadIfChanged } from './reload.ts'
@@ -9,7 +9,7 @@ import { reloadIfChanged } from './reload.ts'
 export const ownNode = new URL('.', location.href.replace(/[?#].*$/, '')).href.replace(/\/$/, '')
 /** Nodes of 0.9.0 let caches keep final blocks for a year, but a different network may have reused this address. */
 const fresh = { cache: 'no-cache' } as const
-export const client = new Client({
+export const client = new ReadClient({
   nodes: [ownNode],
   fetch: (input, init) => fetch(input, { ...init, ...fresh }),
   catchUpTimeoutMs: 0,
@@ -44,12 +44,28 @@ export function getReport<T>(path: string, node = ownNode): Promise<T | undefine
   return getJson<T>(path, node, (_, value) => (typeof value === 'string' ? escapeInvisible(value) : value))
 }
 
+/** Submits one message, which the node keeps until it is final. @returns its id. @throws NodeError */
+export async function postMessage(message: object): Promise<string> {
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(message),
+  }
+  const id = Object(parsed((await getText('/v1/messages', ownNode, post)) ?? '')).ids?.[0]
+  if (typeof id === 'string') return id
+  throw new NodeError(`${ownNode} did not respond like a DISEQ node.`)
+}
+
 /** Returns the raw body, so that the worker can parse large responses. */
-export async function getText(path: string, node = ownNode): Promise<string | undefined> {
+export async function getText(
+  path: string,
+  node = ownNode,
+  init: RequestInit = {},
+): Promise<string | undefined> {
   let response: Response
   let text: string
   try {
-    response = await fetch(`${node}${path}`, { signal: AbortSignal.timeout(timeoutMs), ...fresh })
+    response = await fetch(`${node}${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs), ...fresh })
     text = await response.text()
   } catch {
     if (node === ownNode) throw new NodeError('The node is unreachable.')

@@ -3,7 +3,8 @@ import { useEffect, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
 import { Card, Page, Verdict } from '../components/common.tsx'
 import { CopyAs } from '../components/copy-as.tsx'
-import { client, ownNode } from '../data/api.ts'
+import { toBase64 } from '../../codec/index.ts'
+import { ownNode, postMessage } from '../data/api.ts'
 import { kept } from '../data/reload.ts'
 import { sendCommands } from '../logic/commands.ts'
 import { hrefOf } from '../logic/routes.ts'
@@ -27,9 +28,12 @@ export function SendView() {
       // Identical messages are deduplicated, so add a timestamp.
       const timestamp = kept.draft?.timestamp ?? Math.floor(Date.now() / 1_000)
       if (kept.draft !== undefined) kept.draft.timestamp = timestamp
-      const message = { data: new TextEncoder().encode(text), timestamp, ...(namespace ? { namespace } : {}) }
-      const [sent] = await client.send([message])
-      if (sent !== undefined) location.hash = hrefOf({ view: 'message', id: sent.id })
+      const message = {
+        data: toBase64(new TextEncoder().encode(text)),
+        timestamp,
+        ...(namespace ? { namespace } : {}),
+      }
+      location.hash = hrefOf({ view: 'message', id: await postMessage(message) })
     } catch (error) {
       setError(errorMessage(error))
     } finally {
