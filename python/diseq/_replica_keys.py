@@ -16,6 +16,9 @@ HEADER_BYTES = len(TAG) + 32
 REPEAT_OUTCOME = ''
 """The outcome that is stored, and digested, for a message whose key was known. No JSON text is empty."""
 
+_USE = 'SELECT request, number FROM diseq_keys WHERE holder = ? AND key = ?'
+_FIRST_USE = f'{_USE} UNION ALL {_USE} LIMIT 1'
+
 
 class KeyedRequest(NamedTuple):
     sender: str
@@ -50,13 +53,14 @@ def first_use_of(db: sqlite3.Connection, request: KeyedRequest) -> FirstUse | No
     """The owner's record comes first: a new signing key may have been rejected for this key before it was admitted. A
     signing key is a BLOB and an owner is TEXT, so no name can take the keys of a signing key."""
     sender, owner, key_hash = request
-    query = 'SELECT request, number FROM diseq_keys WHERE holder IN (?, ?) AND key = ? ORDER BY holder LIMIT 1'
-    row = row_of(db, query, owner, bytes.fromhex(sender), key_hash)
+    row = row_of(db, _FIRST_USE, owner, key_hash, bytes.fromhex(sender), key_hash)
     return FirstUse(*row) if row else None
 
 
 def record_use(db: sqlite3.Connection, request: KeyedRequest, first: FirstUse) -> None:
     """A repeat is recorded too, so that its signing key finds the first outcome even after it has lost its owner."""
     sender, owner, key_hash = request
-    holders = [bytes.fromhex(sender)] if owner is None else [bytes.fromhex(sender), owner]
-    db.executemany('REPLACE INTO diseq_keys VALUES (?, ?, ?, ?)', [(each, key_hash, *first) for each in holders])
+    insert = 'REPLACE INTO diseq_keys VALUES (?, ?, ?, ?)'
+    cursor = db.execute(insert, (bytes.fromhex(sender), key_hash, *first))
+    if owner is not None:
+        cursor.execute(insert, (owner, key_hash, *first))

@@ -125,7 +125,10 @@ class _EntryWithoutNul(Entry):
 def _entry_with(entry: Entry, content: bytes) -> Entry:
     """The message as `apply` sees it. Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid
     byte is."""
-    if 0 in content or '\0' in entry.namespace:
-        namespace = entry.namespace.replace('\0', '\ufffd')
-        return _EntryWithoutNul(**{**vars(entry), 'content': content, 'namespace': namespace})
-    return entry if content is entry.content else Entry(**{**vars(entry), 'content': content})
+    has_nul = 0 in content or '\0' in entry.namespace
+    if content is entry.content and not has_nul:
+        return entry
+    # The constructor of a frozen dataclass would cost more than most rules.
+    copy = object.__new__(_EntryWithoutNul if has_nul else Entry)
+    vars(copy).update(vars(entry), content=content, namespace=entry.namespace.replace('\0', '\ufffd'))
+    return copy
