@@ -117,7 +117,7 @@ def versioned(db: sqlite3.Connection, entry: Entry) -> object:
 
 
 def keyed(key: str, text: str) -> Message:
-    return Message(TAG + hash_of_key(key) + text.encode(), 'app')
+    return Message(TAG + hash_of_key(key) + text.encode(), 'app', 1)
 
 
 def submit(replica: Any, text: str, key: str, timeout: float = 20) -> Any:

@@ -459,8 +459,8 @@ class Replicas(ReplicaCase):
                 # The replica learns of this block only by asking again.
                 log.blocks.append([])
                 resumed.set()
-                wait_for(lambda replica=replica: replica.status.height >= 2 and replica.status.lag is not None)
-                self.assertEqual(replica.status.lag == 0, replica.status.height == 3)
+                replica.caught_up()
+                self.assertEqual(replica.status.height, 3)
 
     def test_apply_does_not_block_the_event_loop(self) -> None:
         entered, resumed = threading.Event(), threading.Event()

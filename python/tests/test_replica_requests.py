@@ -43,7 +43,8 @@ class Keys(ReplicaCase):
     def test_count_only_as_a_whole_header_in_signed_content_from_version_1(self) -> None:
         log, whole = Log(), keyed('k', '[1]')
         signed = [
-            log.sign(each, SENDER) for each in [Message(whole.data[:47], 'app'), whole, replace(whole, timestamp=1)]
+            log.sign(each, SENDER)
+            for each in [replace(whole, data=whole.data[:47]), whole, replace(whole, timestamp=2)]
         ]
         log.add(whole, *signed)
         for strict, expected in (None, [51, 47, [1]]), (True, [51, 47, 51, 51]):
