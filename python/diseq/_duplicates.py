@@ -33,12 +33,12 @@ class Duplicates:
             return
         seen: set[str] = set()
         for index, message in enumerate(entry.messages, entry.start):
-            if self._is_judged(message) and (message.id in known or message.id in seen):
+            if self.is_judged(message) and (message.id in known or message.id in seen):
                 call.duplicates.add(index)
             seen.add(message.id)
         for message_id in known:
             other = queued[message_id]
-            if self._is_judged(entry.open[message_id]):
+            if self.is_judged(entry.open[message_id]):
                 del entry.open[message_id]
             elif other.copies:
                 entry.earlier[message_id] = other.earlier.get(message_id, other.since)
@@ -48,7 +48,7 @@ class Duplicates:
 
         `is_listed`: the last acknowledgement calls it a duplicate, which is decisive if no other request had it.
         """
-        if not self._is_judged(message):
+        if not self.is_judged(message):
             return 0
         return entry.earlier.get(message.id, math.inf if is_listed and entry.copies == 1 else entry.since)
 
@@ -65,7 +65,7 @@ class Duplicates:
             self._note((each.id, since) for each in call.slots[start:end])
             start = max(start, end)
 
-    def _is_judged(self, message: Message) -> bool:
+    def is_judged(self, message: Message) -> bool:
         return not (self._repeats_are_retries or message.timestamp or message.data.startswith(ENVELOPE_TAG))
 
     def _note(self, sinces: Iterable[tuple[str, int]]) -> None:

@@ -135,6 +135,11 @@ def not_sequenced(node: str, state: Mapping[str, Any]) -> Error:
     return NotSequencedError(f'{node} says that it is {why}', code=state['state'], node=node)
 
 
+def unconfirmed(verdict: Error) -> Error:
+    """For a verdict that rests on one node's word. The message may still become final."""
+    return UnavailableError(f'{verdict}, which nothing confirms', code='unconfirmed', node=verdict.node)
+
+
 def duplicate(duplicates: Sequence[int], stored: Sequence[int], ids: Sequence[str], node: str | None = None) -> Error:
     listed = ', '.join(map(str, duplicates[:5])) + (f' and {len(duplicates) - 5} more' if len(duplicates) > 5 else '')
     repeats = (

@@ -36,7 +36,8 @@ class Link:
     watermark: Watermark | None = None
     max_bytes: float = MAX_REQUEST_BYTES
     """Of a request. A refusal that names no message halves it."""
-    has_acknowledged = False
+    is_behind = False
+    """The node knew of blocks that it lacked, so it may not recognize a repeat."""
     is_doubted = False
     """The node has failed a call by its own word, so the client leaves it once it holds nothing."""
 
@@ -73,8 +74,10 @@ class Anchor:
         """Raises Error unless the node has the anchor. Its tip becomes the next one."""
         request = Request('status', is_urgent=True)
         response = await self._failover.respond(node, request)
-        height, block_id = _tip_of(node, node.body_of(request, response))
+        status = node.body_of(request, response)
+        height, block_id = _tip_of(node, status)
         link = Link(node, identity_of(response), height)
+        link.is_behind = status.get('isBehind') is True
         if height >= self.height > 0 and self._id is not None and (height, block_id) != (self.height, self._id):
             await self._require_anchor(link)
         if self.verifier and height > self.height:

@@ -3,12 +3,13 @@
 import asyncio
 import math
 import time
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._errors import UnavailableError, VerificationError, checking
-from ._failover import Failover
+from ._errors import RefusedError, UnavailableError, VerificationError, checking
+from ._failover import Failover, is_invalid
 from ._link import Anchor, Link
 from ._messages import MAX_REQUEST_MESSAGES, Position
 from ._node import Node, Request, identity_of
@@ -16,6 +17,7 @@ from ._positions import Header
 from ._proofs import Proofs
 from ._queue import Queue
 from ._verifier.encodings import decode_header
+from ._verifier.responses import Response
 from ._verifier.strict_json import base64_of
 from ._verifier.tasks import with_timeout
 
@@ -47,7 +49,7 @@ class Lookups:
 
     async def everywhere(self, ids: Sequence[str], link: Link | None = None) -> States:
         """The most hopeful state that any node gives. A node that fails counts as knowing nothing, except that of
-        `link`, whose error is raised unless it is a refusal."""
+        `link`, whose error is raised unless it is a refusal. `verdictCount` nodes say that it cannot become final."""
         if not ids:
             return {}
         others = [node for node in self._failover.nodes if not link or node is not link.node]
@@ -59,7 +61,9 @@ class Lookups:
         states = [{'id': each, 'state': 'unknown'} for each in ids]
         states += [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
         ranks = {'unknown': 0, 'pending': 2, 'unproven': 3, 'final': 4}
-        return {each['id']: each for each in sorted(states, key=lambda each: ranks.get(each['state'], 1))}
+        verdicts = Counter(each['id'] for each in states if each['state'] not in ranks)
+        best = {each['id']: each for each in sorted(states, key=lambda each: ranks.get(each['state'], 1))}
+        return {each: {**state, 'verdictCount': verdicts[each]} for each, state in best.items()}
 
     async def _ask(self, node: Node, template: Request, ids: Sequence[str], until: float, is_proven: bool) -> States:
         found: States = {}
@@ -78,7 +82,7 @@ class Lookups:
         if has_route and response.status in (404, 405):
             self._lacks_route_until[node] = time.monotonic() + _LACKS_ROUTE_SECONDS
             return await self._ask_once(node, request, ids, proofs)
-        body = node.body_of(request, response)
+        body = _body_of(node, request, response)
         states = body.get('messages')
         if not isinstance(states, list) or [_id_of_state(each) for each in states] != ids:
             raise node.bad_reply()
@@ -114,6 +118,16 @@ class Lookups:
         return headers
 
 
+def _body_of(node: Node, request: Request, response: Response) -> dict[str, Any]:
+    """A lookup is valid, so a node that calls it invalid must not keep the others from being asked."""
+    try:
+        return node.body_of(request, response)
+    except RefusedError as error:
+        if is_invalid(error):
+            raise node.bad_reply(f'refuses a lookup with HTTP {error.status}') from error
+        raise
+
+
 async def _prove_each(proofs: Proofs, node: Node, final: list[dict[str, Any]]) -> list[Header]:
     for each in final[_MAX_SINGLE_PROOFS:]:
         each['state'] = 'unproven'
@@ -123,7 +137,7 @@ async def _prove_each(proofs: Proofs, node: Node, final: list[dict[str, Any]]) -
         asks = (proofs.at_node(node, each.id, each) for each in positions[at : at + _CONCURRENT_PROOFS])
         for result in await asyncio.gather(*asks, return_exceptions=True):
             if isinstance(result, BaseException):
-                if getattr(result, 'status', None) == 404:
+                if isinstance(result, RefusedError) and (result.status == 404 or is_invalid(result)):
                     raise unproven(node)
                 raise result
             headers.append(decode_header(base64_of(result[0]['header'])))

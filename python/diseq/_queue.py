@@ -16,7 +16,7 @@ from ._errors import Error
 from ._failover import Patience, retry_time_of, warn_of_ids
 from ._link import STALL_SECONDS, Link
 from ._messages import MAX_REQUEST_MESSAGES, Message, size_of
-from ._node import Node
+from ._node import BALANCER_TRIES, Node
 from ._submission import Submission
 
 # Once this much is written and not settled, later calls wait.
@@ -46,6 +46,8 @@ class QueueEntry:
         self.earlier: dict[str, int] = {}
         """The `since` of the messages that earlier calls may have stored."""
         self.refusals: dict[Node, Error] = {}
+        self.rejections: dict[Node, Error] = {}
+        """The refusals that nodes have stated after their acknowledgement. Another's does not lift them."""
         self._set_messages(start, messages)
 
     def _set_messages(self, start: int, messages: list[Message]) -> None:
@@ -71,7 +73,7 @@ class QueueEntry:
         part._set_messages(self.start + start, self.messages[start:end])
         part.open = {each: message for each, message in part.open.items() if each in self.open}
         part.earlier = {each: self.earlier[each] for each in part.open.keys() & self.earlier.keys()}
-        part.refusals = dict(self.refusals)
+        part.refusals, part.rejections = dict(self.refusals), dict(self.rejections)
         return part
 
     def is_paused_at(self, node: Node) -> bool:
@@ -91,7 +93,7 @@ class Queue:
         self.duplicates = Duplicates(repeats_are_retries)
         self.link: Link | None = None
         self.left: dict[str | None, float] = {}
-        """When the client has left each node, since the last progress. A load balancer may have others."""
+        """When the client has left each node or address, since the last progress. A load balancer may have others."""
         self.progress_at, self.stall_seconds = -math.inf, STALL_SECONDS
         self._written_bytes = 0
 
@@ -125,6 +127,10 @@ class Queue:
 
     def start(self, link: Link) -> None:
         self.link, link.due = link, self.entries.copy()
+
+    def may_try_sibling(self, link: Link) -> bool:
+        """Whether a load balancer at the link's address may have a node that has not had its turn."""
+        return link.node.is_balanced() and link.identity not in self.left and len(self.left) < BALANCER_TRIES
 
     def obstacles(self, link: Link) -> Iterator[tuple[QueueEntry, QueueEntry | None]]:
         """Each entry that the node lacks, with the one that holds it up. That is itself if it is paused there, or if it
@@ -184,7 +190,8 @@ class Queue:
         if not link.held:
             link.progress_at = time.monotonic()
         del link.due[entry]
-        link.held[entry], entry.refusals, entry.refused_at, entry.patience = ticket, {}, math.inf, None
+        link.held[entry], entry.refused_at, entry.patience = ticket, math.inf, None
+        entry.refusals = dict(entry.rejections)
         if call := entry.call:
             del call.queued[entry]
             entry.call, entry.is_acknowledged, self.progress_at = None, True, time.monotonic()

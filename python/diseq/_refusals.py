@@ -7,7 +7,7 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from itertools import accumulate
 
-from ._errors import BusyError, DeniedError, Error, RefusedError, busy, copy_of
+from ._errors import BusyError, DeniedError, Error, NotSequencedError, RefusedError, busy, copy_of, unconfirmed
 from ._failover import SHORT_PAUSE_SECONDS, Failover, RoundError, is_invalid, retry_time_of
 from ._link import STALL_SECONDS, Link
 from ._messages import MAX_REQUEST_BYTES
@@ -19,7 +19,9 @@ _STILL_PENDING = 'has earlier messages of this client that are not final yet'
 
 
 class Refusals:
-    def __init__(self, failover: Failover, queue: Queue, watcher: Watcher) -> None:
+    def __init__(self, failover: Failover, queue: Queue, watcher: Watcher, *, is_wary: bool) -> None:
+        # With a genesis file, one node's word does not end an acknowledged message.
+        self._is_wary = is_wary
         self._failover, self._queue, self._watcher = failover, queue, watcher
         self.failures: dict[Node, Error] = {}
         """How the last link or handshake at each address has ended."""
@@ -41,14 +43,14 @@ class Refusals:
             if error.code == 'not-a-group' and entry.call and entry.copies:
                 # Its earlier copy may be pending in another node's batch. Once that is final, the node accepts it.
                 error = busy(link.node.url, _STILL_PENDING, 'busy')
-            elif is_invalid(error):
+            elif is_invalid(error) and not (self._is_wary and entry.is_acknowledged):
                 nodes = self._failover.nodes
             elif isinstance(error, DeniedError) and len(entry.namespaces) == 1:
                 refused = [each for each in link.due if each.namespaces == entry.namespaces]
         else:
             refused = []
         is_for_address = not isinstance(error, BusyError) and not is_invalid(error)
-        if not refused or (is_for_address and link.node.is_balanced() and link.identity not in self._queue.left):
+        if not refused or (is_for_address and self._queue.may_try_sibling(link)):
             raise error
         for entry in refused:
             entry.refusals.update(dict.fromkeys(nodes, error))
@@ -80,12 +82,20 @@ class Refusals:
                 if call:
                     self._fail(entry, error, is_for_good)
                 if is_for_good and entry in queue.entries:
-                    hopeless[entry] = error
+                    hopeless[entry] = self._credible(entry, error)
         if hopeless:
             errors = {each: error for entry, error in hopeless.items() for each in entry.open}
             await self._watcher.give_up(list(hopeless), errors)
         if link:
+            # A group that is refused because it is pending in another batch needs no verdict once it is final.
+            groups = [each for each in link.due if not each.call and link.node in each.refusals]
+            groups = [each for each in groups if each.refusals[link.node].code == 'not-a-group']
+            await self._watcher.retire_final(link, [each for each in groups if each not in hopeless])
             self._end_overdue(link, blockers)
+
+    def _credible(self, entry: QueueEntry, error: Error) -> Error:
+        is_alone = len(entry.rejections) < min(2, len(self._failover.nodes))
+        return unconfirmed(error) if isinstance(error, NotSequencedError) and is_alone else error
 
     def _end_overdue(self, link: Link, blockers: dict[QueueEntry, QueueEntry | None]) -> None:
         """Ends the calls that wait for room in the window, or for an old entry, while nothing settles."""

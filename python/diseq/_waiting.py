@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from ._errors import Error, NotSequencedError, WaitTimeoutError, copy_of, duplicate, not_sequenced
+from ._errors import Error, NotSequencedError, WaitTimeoutError, copy_of, duplicate, not_sequenced, unconfirmed
 from ._failover import POLL_SECONDS, Failover
 from ._link import Anchor
 from ._lookups import OPEN_STATES, Lookups, States
@@ -125,7 +125,14 @@ class Waits:
         failed = [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]
         queued = {each: {'state': 'pending'} for each in failed if each in self._queue.by_id}
         others = await self._lookups.everywhere([each for each in failed if each not in queued])
-        return queued | {each: state for each, state in others.items() if state['state'] != 'unknown'}
+        needed = min(2, len(self._failover.nodes))
+        return queued | {
+            each: {
+                **(states[each] if state['state'] == 'unknown' else state),
+                'isAlone': state['verdictCount'] < needed,
+            }
+            for each, state in others.items()
+        }
 
     def _record(self, wait: _Wait, states: States) -> None:
         queue, url, settled = self._queue, wait.asked[-1].url, []
@@ -138,16 +145,19 @@ class Waits:
                     wait.errors[each] = duplicate([0], [], [], url)
                 else:
                     wait.positions[each] = Position(state['height'], state['index'], each)
-            elif state['state'] not in OPEN_STATES:
-                wait.errors[each] = not_sequenced(url, state)
-            elif state['state'] == 'unknown' and each in queue.lost:
+            elif state['state'] not in ('pending', 'unproven') and each in queue.lost:
                 wait.errors[each] = queue.lost[each]
+            elif state['state'] not in OPEN_STATES:
+                verdict = not_sequenced(url, state)
+                wait.errors[each] = unconfirmed(verdict) if state.get('isAlone') else verdict
             else:
                 continue
             del wait.pending[each]
             queue.lost.pop(each, None)
             self._release([each])
-            if entry and (state['state'] != 'final' or state['height'] <= self._anchor.height):
+            if entry and (
+                state['height'] <= self._anchor.height if state['state'] == 'final' else not self._anchor.verifier
+            ):
                 settled.append(each)
         queue.settle(dict.fromkeys(queue.by_id[each] for each in settled), settled)
 

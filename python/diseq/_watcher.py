@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate, takewhile
 
-from ._errors import DeniedError, Error, busy, not_sequenced
+from ._errors import DeniedError, Error, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
 from ._lookups import OPEN_STATES, Lookups, States, unproven
 from ._messages import MAX_REQUEST_MESSAGES
@@ -46,6 +46,13 @@ class Watcher:
         error = not_sequenced(link.node.url, {'state': 'expired'})
         await self.give_up(entries, {each: error for each in ids if states[each]['state'] != 'final'})
 
+    async def retire_final(self, link: Link, entries: Sequence[QueueEntry]) -> States:
+        """Returns the states of the entries' messages."""
+        states = await self._lookups.at_link(link, list({each: None for entry in entries for each in entry.open}))
+        if final := _ids_with(states, 'final'):
+            await self._retire(link, entries, max(states[each]['height'] for each in final), set(final))
+        return states
+
     async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
         """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one."""
         states, height = await self._lookups.everywhere(list(errors), self._queue.link), self._anchor.height
@@ -62,20 +69,31 @@ class Watcher:
 
     async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:
         messages = {key: each for entry in entries for key, each in entry.open.items()}
-        states = await self._lookups.at_link(link, list(messages))
-        if final := _ids_with(states, 'final'):
-            await self._retire(link, entries, max(states[each]['height'] for each in final), set(final))
+        states = await self.retire_final(link, entries)
         if _ids_with(states, 'unknown'):
             raise busy(link.node.url, 'has lost messages that it had acknowledged', 'busy')
-        if failed := [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]:
-            if self._anchor.verifier:
-                # A false expiry would make a program sign the message again.
-                await self._reach(link, await self._anchor.height_of(link))
-                expiries = [messages[each].expires_at or math.inf for each in _ids_with(states, 'expired')]
-                if max(expiries, default=0) > self._anchor.height:
-                    raise link.node.bad_reply('reports a message as expired before its expiry')
-                link.is_doubted = link.is_doubted or len(expiries) < len(failed)
-            await self.give_up(entries, {each: not_sequenced(link.node.url, states[each]) for each in failed})
+        failed = {each: state for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)}
+        errors = {each: not_sequenced(link.node.url, state) for each, state in failed.items()}
+        doubted: dict[str, Error] = {}
+        if failed and self._anchor.verifier:
+            # A false verdict would make a program sign the message again. Only an expiry can be checked.
+            await self._reach(link, await self._anchor.height_of(link))
+            for each, state in failed.items():
+                if state['state'] != 'expired':
+                    doubted[each] = errors.pop(each)
+                elif (messages[each].expires_at or math.inf) > self._anchor.height:
+                    doubted[each] = unconfirmed(errors.pop(each))
+        if errors:
+            await self.give_up(entries, errors)
+        if doubted:
+            self._offer_to_others(link, entries, doubted)
+
+    def _offer_to_others(self, link: Link, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
+        for entry in entries:
+            if error := next(filter(None, map(errors.get, entry.open)), None):
+                entry.refusals[link.node] = entry.rejections[link.node] = error
+                entry.refused_at = error._at
+        raise busy(link.node.url, 'has rejected messages that it had acknowledged', 'busy')
 
     async def _retire(
         self, link: Link, entries: Iterable[QueueEntry], height: int, ids: set[str] | None = None

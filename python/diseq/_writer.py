@@ -7,7 +7,9 @@ import math
 import re
 import time
 from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import replace
+from itertools import takewhile
 from typing import Any
 
 from ._background import log
@@ -37,11 +39,12 @@ class Writer:
     def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
         self._failover, self._queue, self._anchor, self._lookups = failover, queue, anchor, lookups
         self._watcher = Watcher(queue, anchor, lookups)
-        self._refusals = Refusals(failover, queue, self._watcher)
+        self._refusals = Refusals(failover, queue, self._watcher, is_wary=anchor.verifier is not None)
         self._writing: asyncio.Task[None] | None = None
         self._watching: asyncio.Task[None] | None = None
         self._bell: asyncio.Future[None] | None = None
         self._review_at = math.inf
+        self._turn = asyncio.Lock()
         # A handshake holds up the writes, so a frozen node is tried less often while they work.
         self._shunned_until: dict[Node, float] = {}
 
@@ -120,11 +123,16 @@ class Writer:
 
     async def _sweep(self, link: Link) -> None:
         try:
-            await self._watcher.sweep(link)
+            async with self._turn_at(link):
+                await self._watcher.sweep(link)
         except Error as error:
             # A node that is too busy to respond is left only if nothing settles there.
             if not (error.status == 429 or (error.status == 503 and error.code)):
                 self._end(link, error)
+
+    def _turn_at(self, link: Link) -> AbstractAsyncContextManager[None]:
+        """Behind a round-robin load balancer, a sweep and a write could keep taking each other's turn at the node."""
+        return self._turn if link.node.is_balanced() else nullcontext()
 
     async def _review(self) -> None:
         queue, link = self._queue, self._queue.link
@@ -199,10 +207,13 @@ class Writer:
     def _end(self, link: Link, error: Error) -> None:
         if link is not self._queue.link:
             return
-        # The node has restarted, or the anchor is too old for it; or its load balancer has other nodes.
-        is_outdated, is_first = error.code == 'other-node' or error._min_since, link.identity not in self._queue.left
-        if (is_outdated and (is_first or link.has_acknowledged)) or (is_first and link.node.is_balanced()):
-            self._queue.link, self._queue.left[link.identity] = None, time.monotonic()
+        # The same address gets another link at once if its node has restarted or needs a newer anchor, or if it has
+        # other nodes. Without progress that is limited, or a faulty node could keep the others from getting a turn.
+        left, url = self._queue.left, link.node.url
+        is_outdated = (error.code == 'other-node' or error._min_since) and url not in left
+        if is_outdated or self._queue.may_try_sibling(link):
+            self._queue.link = None
+            left.update(dict.fromkeys([link.identity, url] if is_outdated else [link.identity], time.monotonic()))
         else:
             self._leave(link)
             self._note_failure(link.node, error)
@@ -219,6 +230,10 @@ class Writer:
         self._refusals.failures[node], self._review_at = error, -math.inf
 
     async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
+        if link.is_behind and not (entries := list(takewhile(self._needs_no_verdict, entries))):
+            why = 'is behind the chain, so it cannot tell whether a message repeats an earlier one'
+            self._end(link, BusyError(f'{link.node.url} {why}', code='behind', node=link.node.url))
+            return
         if not all(map(self._is_intact, entries)):
             return
         for entry in entries:
@@ -249,11 +264,15 @@ class Writer:
         """Counts each repeat after another node's refusal as a copy: a proxy may have tried the named node first."""
         statuses: list[int] = []
         try:
-            return await self._failover.respond(link.node, replace(request, statuses=statuses))
+            async with self._turn_at(link):
+                return await self._failover.respond(link.node, replace(request, statuses=statuses))
         finally:
             repeat_count = sum(each != 401 for each in statuses[:-1])
             for entry in entries if repeat_count else ():
                 self._queue.add_copies(entry, repeat_count)
+
+    def _needs_no_verdict(self, entry: QueueEntry) -> bool:
+        return bool(entry.copies) or not any(map(self._queue.duplicates.is_judged, entry.messages))
 
     def _is_intact(self, entry: QueueEntry) -> bool:
         """A client without a genesis file can check signatures only once a node has named its chain."""
@@ -288,7 +307,7 @@ class Writer:
             start += len(entry.messages)
         repeats = await self._repeats_of(link, marks, _number_of(response, 'diseq-min-height', 0))
         ticket = _number_of(response, 'diseq-ticket', math.inf)
-        link.has_acknowledged, link.max_bytes = True, min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
+        link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
         link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))
         if link is self._queue.link:
             self._anchor.note(link, response)
