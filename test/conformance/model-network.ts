@@ -310,7 +310,9 @@ export class ModelNetwork extends EventEmitter {
   #statedStateOf(node: ModelNode, id: string): State {
     if (node.claims === 'position') return { id, state: 'final', height: 1, index: 0 }
     if (node.claims === 'watermark') return { id, state: 'pending' }
-    return node.claims === 'expired' ? { id, state: 'expired' } : this.#stateOf(node, id)
+    return node.claims === 'expired' || node.claims === 'refused'
+      ? { id, state: node.claims }
+      : this.#stateOf(node, id)
   }
 }
 
@@ -327,6 +329,7 @@ function admit(node: ModelNode, route: string, { headers }: IncomingMessage, res
   if ((headers['diseq-genesis-hash'] ?? chain) !== chain) return { status: 409, code: 'other-chain' }
   if (![node.id, `${node.id}/${node.instance}`].includes(String(headers['diseq-node'] ?? node.id)))
     return { status: 412, code: 'other-node' }
+  if (node.claims === 'restart' && route.startsWith('messages/')) return { status: 412, code: 'other-node' }
   if (node.fault === 'denies') return { status: 403, code: 'forbidden' }
   return node.fault === 'overloaded' ? { status: 503, code: 'busy', retryAfter: 1 } : undefined
 }

@@ -49,6 +49,9 @@ export type Claim =
   /** Every ticket has settled. Asked by id, it reports each message as pending. */
   | 'watermark'
   | 'expired'
+  | 'refused'
+  /** It responds to every lookup with 412, as if it had restarted. */
+  | 'restart'
   /** Every message of a write is a duplicate, or none is. */
   | 'duplicate'
   | 'new'
