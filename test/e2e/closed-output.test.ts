@@ -34,7 +34,10 @@ test('every command ends quietly when its reader is gone, except an unfinished s
       `{ ${input} | ${command} send ${node} ${args}; echo "exit $?" >&2; } | true`,
     ])
   assert.equal((await sending('true', 'd e f')).err, 'exit 0\n')
-  assert.match((await sending('seq 10000000', '-')).err, /^diseq: interrupted. Sent up to line .*\nexit 1\n$/)
+  assert.match(
+    (await sending('seq 10000000', '-')).err,
+    /^diseq: interrupted. \d+ messages? accepted, .*\nexit 1\n$/,
+  )
 })
 
 test('a command finishes its work after its reader is gone, and reports a failure', async (context) => {

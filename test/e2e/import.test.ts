@@ -30,7 +30,10 @@ async function aProxy(t: TestContext, node: string, intercept: Intercept): Promi
     if (intercept(incoming, response)) return
     const { method, url, headers } = incoming
     const onward = request(`${node}${url}`, { method, headers }, (reply) =>
-      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined),
+      // The import may have been killed meanwhile.
+      response.destroyed
+        ? reply.destroy()
+        : pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined),
     )
     pipeline(
       incoming,

@@ -70,8 +70,8 @@ export function checkMessage(message: OutgoingMessage, options?: object): void {
 
 /** Checks a message that goes out as it is, and not as the content of another. Nodes accept a damaged signed message, but
  *  readers skip it. @returns whether it is signed. @throws as `checkMessage` */
-export function checkOutgoing(message: OutgoingMessage, options?: object): boolean {
-  checkMessage(message, options)
+export function checkOutgoing(message: OutgoingMessage): boolean {
+  checkMessage(message)
   const isSigned = decodeEnvelope(message.data) !== undefined
   if (isSigned && !Number.isFinite(message.expiresAt))
     throw new RangeError(

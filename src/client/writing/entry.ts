@@ -35,8 +35,6 @@ export interface CallOptions {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** Requests a receipt, and gets the acknowledgement that has it. @throws ClientError, which fails that node. */
   readonly readReceipt?: ((reply: Reply) => void) | undefined
-  /** Not an option, but a program that passes it expects encryption, so `checkMessage` must see it. */
-  readonly opensAt?: unknown
 }
 
 export interface Caller {
@@ -98,7 +96,7 @@ export class Entry {
     const keys = new Set<OrderKey>(options.sequence && [options.sequence])
     let sizeBytes = 0
     this.#texts = mapMessages(messages, (message, at) => {
-      const isSigned = checkOutgoing(message, options)
+      const isSigned = checkOutgoing(message)
       if (!isSigned && !message.timestamp) this.plain.push(at)
       const text = JSON.stringify(messageToJson(message))
       keys.add(message.namespace ?? undefined)

@@ -41,7 +41,6 @@ export type InternalOptions = SendOptions & {
   readonly [sequenceKey]?: CallSequence
   readonly [sinceKey]?: number | undefined
   readonly [oneCallKey]?: boolean
-  readonly opensAt?: unknown
 }
 
 const optionNames: OptionNames<SendOptions> = {
@@ -76,7 +75,6 @@ export function callOptionsOf(options: InternalOptions): CallOptions {
     since: options[sinceKey],
     onAccepted: options.onAccepted,
     onOverQuota: options.onOverQuota,
-    opensAt: options.opensAt,
   }
 }
 

@@ -130,10 +130,10 @@ test('an unsealed message with opensAt is neither sent nor signed', async (t) =>
   })
   for (const [name, call] of [...senders, ...signers]) {
     await assert.rejects(call({ ...bid, opensAt }), refusal, name)
-    await assert.rejects(call(bid, { opensAt }), refusal, name)
+    await assert.rejects(call(bid, { opensAt }), /^TypeError: .*opensAt/, name)
   }
   const sequencer = new NamespaceSequencer({ ...options, namespace: 'lot' })
-  await assert.rejects(sequencer.submit(bid.data, { opensAt }), refusal)
+  await assert.rejects(sequencer.submit(bid.data, { opensAt }), /^TypeError: .*opensAt/)
   await assert.rejects(diseq.send([bid, bid, { ...bid, opensAt }]), { ...refusal, index: 2 })
   assert.deepEqual(node.submissions, [])
 })
