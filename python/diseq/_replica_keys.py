@@ -64,3 +64,8 @@ def record_use(db: sqlite3.Connection, request: KeyedRequest, first: FirstUse) -
     cursor = db.execute(insert, (bytes.fromhex(sender), key_hash, *first))
     if owner is not None:
         cursor.execute(insert, (owner, key_hash, *first))
+
+
+def record_for_new_owner(db: sqlite3.Connection, owner: str, key_hash: bytes, use: FirstUse) -> None:
+    """An earlier use of the key by that owner stays the first."""
+    db.execute('INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?)', (owner, key_hash, *use))

@@ -21,6 +21,7 @@ from ._replica_keys import (
     first_use_of,
     hash_of_request,
     key_hash_in,
+    record_for_new_owner,
     record_use,
 )
 from ._replica_sql import ReplicaError, bad_database, plain_cursor
@@ -89,20 +90,30 @@ class Rules:
 
     def outcome_of(self, entry: Entry) -> str:
         """Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next."""
-        content = entry.content
-        if self._version and entry.sender and (key_hash := key_hash_in(entry)):
-            content, request = content[HEADER_BYTES:], KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash)
-            first = first_use_of(self._db, request)
-            record_use(self._db, request, first or FirstUse(hash_of_request(entry.namespace, content), entry.number))
-            if first:
-                return REPEAT_OUTCOME
-        return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))
+        if not (self._version and entry.sender and (key_hash := key_hash_in(entry))):
+            return self._apply(entry, entry.content)
+        content, request = (
+            entry.content[HEADER_BYTES:],
+            KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash),
+        )
+        first, own = first_use_of(self._db, request), FirstUse(hash_of_request(entry.namespace, content), entry.number)
+        record_use(self._db, request, first or own)
+        if first:
+            return REPEAT_OUTCOME
+        outcome = self._apply(entry, content)
+        # The request may have admitted its own sender.
+        if request.owner is None and (owner := self.owner_of(entry.sender)) is not None:
+            record_for_new_owner(self._db, owner, key_hash, own)
+        return outcome
 
     def owner_of(self, sender: str) -> str | None:
         owner = self._call(self._program.owner, sender) if self._program.owner else None
         if owner is None or (isinstance(owner, str) and '\0' not in owner):
             return owner
         raise TypeError('owner must return a string without NUL, or None for an unknown sender')
+
+    def _apply(self, entry: Entry, content: bytes) -> str:
+        return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))
 
     def _call(self, rule: Callable[..., T], *arguments: object) -> T:
         self._functions.refusal = ''

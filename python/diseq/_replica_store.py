@@ -127,8 +127,10 @@ class Store:
 
     def _check_start(self, first: int) -> None:
         _, cursor = position_in(self._db)
-        stored = cursor['from'] if cursor else row_of(self._db, 'SELECT first_height FROM diseq_state')[0]
-        if stored != first and not self.is_superseded(cursor):
+        (began,) = row_of(self._db, 'SELECT first_height FROM diseq_state')
+        # A step that later namespaces have superseded is done only if the database began no later than the step.
+        stored = max(began, first) if self.is_superseded(cursor) else cursor['from'] if cursor else began
+        if stored != first:
             raise bad_database(
                 f'first is {first}, but the database reads its namespaces from block {stored}; '
                 'pass that, or rebuild into a new file'
@@ -141,7 +143,9 @@ class Store:
             if has_table(db, 'diseq_rules'):
                 return
             is_new = not has_table(db, 'diseq_state')
-            for statement in FIRST_TABLES + later_tables(first, version) if is_new else later_tables(first, 0):
+            # Earlier releases did not record the first block, and a cursor has only that of its namespaces.
+            began = 1 if not is_new and position_in(db)[1] else first
+            for statement in FIRST_TABLES + later_tables(began, version) if is_new else later_tables(began, 0):
                 row_of(db, statement)
             # An earlier database that is refused here stays as it was.
             with self.connections.without_given(), self._rules.running():

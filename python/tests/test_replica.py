@@ -315,6 +315,11 @@ class Replicas(ReplicaCase):
         slower.join()
         self.assert_fails('bad-database', lambda: self.start(log, last=3))
 
+    def test_the_step_before_a_change_of_namespaces_is_refused_if_the_database_began_after_it(self) -> None:
+        log = Log('a', 'b')
+        self.start(log, namespaces=['*'], first=2).caught_up()
+        self.assertRaisesRegex(diseq.ReplicaError, 'from block 2', self.start, log, last=1)
+
     def test_an_expiry_counts_from_the_latest_block_even_if_that_has_not_reached_the_replica(self) -> None:
         log = Log('a')
         replica = self.start(log)

@@ -35,6 +35,11 @@ class Keys(ReplicaCase):
         self.assertEqual(next(outcomes).outcome, 5)
         self.assertFalse(self.assert_fails('key-conflict', submit, rotated, 'other', 'k').may_become_final)
 
+    def test_of_a_request_that_admits_its_own_sender_hold_across_signing_keys(self) -> None:
+        log, options = Log(), {'owner': lambda db, _: 'acme' if db.execute('SELECT 1 FROM lines').fetchall() else None}
+        for sender in SENDER, diseq.Sender():
+            self.assertEqual(submit(self.start(log, sender=sender, **options), 'open', 'k'), 1)
+
     def test_of_a_signing_key_are_not_those_of_a_member_with_its_name(self) -> None:
         log, options = Log(), {'owner': lambda _, sender: None if sender == SENDER.public_key else SENDER.public_key}
         submit(self.start(log, sender=diseq.Sender(), **options), 'pay', 'k')

@@ -59,3 +59,10 @@ export function recordUse(sql: Sql, { sender, owner, keyHash }: KeyedRequest, fi
   insert.run(fromHex(sender), keyHash, first.requestHash, first.number)
   if (owner !== null) insert.run(owner, keyHash, first.requestHash, first.number)
 }
+
+/** An earlier use of the key by that owner stays the first. */
+export function recordForNewOwner(sql: Sql, owner: string, keyHash: Uint8Array, use: FirstUse): void {
+  sql
+    .prepared('INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?)')
+    .run(owner, keyHash, use.requestHash, use.number)
+}

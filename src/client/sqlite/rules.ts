@@ -4,7 +4,15 @@ import type { Entry } from '../connect/index.ts'
 import { readJson } from '../connect/json.ts'
 import { withPortableBindings } from './bindings.ts'
 import { badDatabase, ReplicaError } from './errors.ts'
-import { firstUseOf, hashOfRequest, headerBytes, keyHashIn, recordUse, repeatOutcome } from './keys.ts'
+import {
+  firstUseOf,
+  hashOfRequest,
+  headerBytes,
+  keyHashIn,
+  recordForNewOwner,
+  recordUse,
+  repeatOutcome,
+} from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import type { Sql } from './sql.ts'
@@ -83,7 +91,12 @@ export class Rules {
     const first = firstUseOf(this.#sql, request)
     const own = { requestHash: hashOfRequest(entry.namespace, content), number: entry.number }
     recordUse(this.#sql, request, first ?? own)
-    return first ? repeatOutcome : this.#apply(entry, content)
+    if (first) return repeatOutcome
+    const outcome = this.#apply(entry, content)
+    // The request may have admitted its own sender.
+    const owner = request.owner === null ? this.ownerOf(sender) : null
+    if (owner !== null) recordForNewOwner(this.#sql, owner, keyHash, own)
+    return outcome
   }
 
   ownerOf(sender: string): string | null {

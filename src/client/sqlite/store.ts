@@ -120,8 +120,10 @@ export class Store {
 
   #checkStart(from: number): void {
     const { cursor } = positionIn(this.#sql)
-    const stored = cursor?.from ?? Number(this.#sql.value('SELECT first_height FROM diseq_state'))
-    if (stored !== from && !this.isSuperseded(cursor))
+    const first = Number(this.#sql.value('SELECT first_height FROM diseq_state'))
+    // A step that later namespaces have superseded is done only if the database began no later than the step.
+    const stored = this.isSuperseded(cursor) ? Math.max(first, from) : (cursor?.from ?? first)
+    if (stored !== from)
       throw badDatabase(
         `from is ${from}, but the database reads its namespaces from block ${stored}; pass that, or rebuild into a new file`,
       )
@@ -132,7 +134,9 @@ export class Store {
     const sql = this.#sql
     if (sql.has('diseq_rules')) return
     const isNew = !sql.has('diseq_state')
-    sql.db.exec(`${isNew ? firstTables : ''}; ${laterTables(from, isNew ? version : 0)}`)
+    if (isNew) sql.db.exec(`${firstTables}; ${laterTables(from, version)}`)
+    // Earlier releases did not record the first block, and a cursor has only that of its namespaces.
+    else sql.db.exec(laterTables(positionIn(sql).cursor ? 1 : from, 0))
     // An earlier database that is refused stays as it was.
     this.#rules.requireKnown()
     if (!isNew) return

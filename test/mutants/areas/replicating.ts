@@ -107,7 +107,7 @@ export default [
   },
   {
     name: 'repeated-key-applied',
-    patch: { file: 'client/sqlite/rules.ts', from: 'first ? repeatOutcome', to: 'false ? repeatOutcome' },
+    patch: { file: 'client/sqlite/rules.ts', from: 'if (first) return', to: 'if (false) return' },
     killedBy: 'although it is repeated from an empty file',
   },
   {

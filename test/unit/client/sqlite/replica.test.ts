@@ -398,6 +398,12 @@ test('a lag that has waited behind apply is not reported', async (t) => {
   assert.deepEqual([replica.status.height, replica.status.lag], [4, 0])
 })
 
+test('the step before a change of namespaces is refused if the database began after it', async (t) => {
+  const [log, file] = [logOf('a', 'b'), aFile(t)]
+  await start(t, log, file, { namespaces: ['*'], from: 2 }).atTip()
+  assert.throws(() => start(t, log, file, { to: 1 }), { code: 'bad-database', message: /from block 2/ })
+})
+
 test('timers run between the pages of a backlog', async (t) => {
   const log = Object.assign(logOf(...'abcdefgh'), { pageBlocks: 1 })
   const { replica } = start(t, log)

@@ -96,6 +96,13 @@ test("a signing key that was rejected before its admission gets its owner's outc
   assert.deepEqual(await rotated.submit('pay', 'k'), outcome)
 })
 
+test("a request that admits its own sender holds across that owner's signing keys", async (t) => {
+  const log = logOf()
+  const owner = (db: DatabaseSync) => (db.prepare('SELECT 1 FROM lines').get() ? 'acme' : null)
+  const [old, rotated] = ['a', 'b'].map((sender) => start(t, log, ':memory:', { sender, owner }))
+  assert.deepEqual(await old.submit('open', 'k'), await rotated.submit('open', 'k'))
+})
+
 test('only a whole header in signed content is a key, and only from version 1', async (t) => {
   const log = logOf()
   const { sign } = log.connect()
