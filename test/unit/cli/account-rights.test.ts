@@ -11,6 +11,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { Client, ClientError } from '../../../src/client/index.ts'
 import { markUpgraded } from '../../../src/home/access-checks.ts'
 import { recordAccounts } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
@@ -21,6 +22,10 @@ import { refuses, succeeds } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
 function aHome(t: TestContext) {
+  // The home's node is stopped, and another may be running on its port.
+  t.mock.method(Client.prototype, 'status', () =>
+    Promise.reject(new ClientError('unreachable', 'stopped', { node: '' })),
+  )
   const options = { ...defaultTestnetOptions, validators: 1 }
   const home = makeTestnet(join(tempDir(t), 'net'), options, Date.now()).nodes[0]?.home ?? ''
   const argsOf = (line: string) => ['accounts', ...line.split(' '), '--home', home]
