@@ -3,12 +3,16 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { InjectOptions } from 'fastify'
+import { Accounts, tokenHashOf } from '../../../src/accounts/index.ts'
 import { createServer } from '../../../src/api/index.ts'
+import { bearerOf, tokenOf } from '../../support/accounts.ts'
 import { callsTo } from '../../support/api-calls.ts'
 import { FakeNode, FakeNodeWithMetrics } from '../../support/api-node.ts'
 
 const maxBodyBytes = 20_000
-const options = { maxBodyBytes, merkleProofTimeoutMs: 1 }
+const accounts = new Accounts()
+accounts.homeTokenHash = tokenHashOf(tokenOf('home'))
+const options = { maxBodyBytes, merkleProofTimeoutMs: 1, accounts }
 
 interface Parameter {
   readonly name: string
@@ -145,8 +149,10 @@ for (const route of routes) {
   }
 
   test(`POST ${path}: every bad body is refused`, async () => {
+    // The operator's routes read no body without the home's token.
+    const headers = path.startsWith('/v1/operator/') ? bearerOf('home') : {}
     const post = (payload: Buffer, type = 'application/json') =>
-      askBadly(calls, { method, url: path, payload, headers: { 'content-type': type } })
+      askBadly(calls, { method, url: path, payload, headers: { ...headers, 'content-type': type } })
     for (const [what, body] of Object.entries(badBodies)) {
       const status = await post(body)
       assert.ok(status === 400 || status === 422, `${what}: ${status}`)
@@ -154,7 +160,7 @@ for (const route of routes) {
     assert.equal(await post(Buffer.alloc(maxBodyBytes + 1, ' ')), 413)
     assert.equal(await post(Buffer.from('{}'), 'text/plain'), 415)
     assert.equal(await post(Buffer.from('{}'), 'application/xml'), 415)
-    assert.equal(await askBadly(calls, { method, url: path }), 415, 'no body and no type')
+    assert.equal(await askBadly(calls, { method, url: path, headers }), 415, 'no body and no type')
     assert.equal(calls.node.submissions.length, 0)
     assert.equal(calls.node.signed.length, 0)
   })
