@@ -19,6 +19,10 @@ const handshakeRepeats = 4
 /** While nobody waits for it, a lane that finds no node pauses this many times longer. */
 const backgroundPauses = 8
 
+/** A request keeps the process alive. Handshakes that nobody waits for therefore take turns, across all clients: at frozen
+ *  nodes, overlapping ones would never leave it a moment in which to exit. */
+let unattendedHandshakes = 0
+
 interface LaneOptions {
   readonly failures: Failures
   /** The addresses, in the order in which to try them. */
@@ -118,6 +122,7 @@ export class Lane {
     const { isTaken, isUrgent } = this.#options
     // This is where a process with nothing else to do exits.
     if (!isUrgent()) await sleep(0)
+    while (!isUrgent() && unattendedHandshakes > 0) await sleep(pollMs)
     const nowMs = now()
     const waitMsOf = (node: string) => Math.max(0, (this.#retryAtMs.get(node) ?? 0) - nowMs)
     const node = this.#order
@@ -141,7 +146,13 @@ export class Lane {
     const { signal } = this.#attempt
     const shake = () =>
       unlessFrozen({ ...context, signal }, node, (own) => shakeHands(own, anchor, this.#avoided))
-    const handshake = this.#next ?? (await context.endpoints.inTurn(node, signal, shake))
+    const unattended = Number(this.#next === undefined && !this.#options.isUrgent())
+    unattendedHandshakes += unattended
+    const handshake = await Promise.resolve(
+      this.#next ?? context.endpoints.inTurn(node, signal, shake),
+    ).finally(() => {
+      unattendedHandshakes -= unattended
+    })
     const left = this.#left.get(node)
     const earlier = left?.nodeId === handshake.nodeId ? left : undefined
     const link = new Link(this.#sending, handshake, { wants: this.#options.wants, earlier })

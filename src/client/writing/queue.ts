@@ -13,9 +13,8 @@ import type { Caller, Entry } from './entry.ts'
 const windowBytes = 32 * 1024 * 1024
 /** The memory of an entry and of a message, besides their JSON. */
 const overheadBytes = { entry: 400, message: 100 } as const
-/** How many messages of failed calls are remembered. The retry of an older one fails as a duplicate. */
+/** How many lost messages, and how many of failed calls, are remembered. The retry of an older one fails as a duplicate. */
 const failedMax = 1_000_000
-const lostMax = 10_000
 
 /** What the queue keeps up to date in a link. */
 export interface QueueReader {
@@ -26,7 +25,7 @@ export interface QueueReader {
 export class Queue {
   readonly readers = new Set<QueueReader>()
   /** Messages of successful calls that were given up while nobody waited, until a wait or a flush has told the program. */
-  readonly lost = new BoundedMap<MessageId, MessageState>(lostMax)
+  readonly lost = new BoundedMap<MessageId, MessageState>(failedMax)
   readonly refusesRepeats: boolean
   callCount = 0
   /** When an entry was last acknowledged or settled, on the client's clock. */

@@ -109,6 +109,8 @@ export class Sender implements Sending {
     const { context, queue } = this
     const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged && !hasFailed)
     if (entries.length === 0 && queue.lost.size === 0) return
+    // Another flush may end first, and clear these.
+    const lostBefore = [...queue.lost.keys()]
     const [call, startMs] = [childOf(signal), context.now()]
     // A stalled node must be replaced before the wait ends, however short `busyTimeoutMs` is.
     const idleMaxMs = Math.max(context.busyTimeoutMs, 2 * patienceMs)
@@ -123,7 +125,7 @@ export class Sender implements Sending {
     const isLost = (at: number) => (each: MessageState) =>
       each.state !== 'final' && (each.state !== 'pending' || results[at]?.status === 'rejected')
     const failed = entries.flatMap(({ states }, at) => states.filter(isLost(at)).map(({ id }) => id))
-    const ids = [...new Set([...queue.lost.keys(), ...failed])]
+    const ids = [...new Set([...lostBefore, ...queue.lost.keys(), ...failed])]
     queue.lost.clear()
     if (ids.length === 0) return
     const cause = results.find((result) => result.status === 'rejected')?.reason

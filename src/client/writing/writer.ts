@@ -75,13 +75,13 @@ async function yieldToCallers(): Promise<void> {
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
   const { node, canProve, isBehind, sending } = link
   const refuse = (isUnfit: (entry: Entry) => boolean, error: ClientError) => {
-    const isHeldBack = (entry: Entry) => entry.copies === 0 && isUnfit(entry)
+    const isHeldBack = (entry: Entry) => !entry.isAcknowledged && isUnfit(entry)
     if (entries.some(isHeldBack)) link.refuse([...link.due].filter(isHeldBack), error)
   }
   if (!canProve) {
     const sentence = `${node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or do not wait for finality`
     refuse(
-      (entry) => entry.hasCaller('finality'),
+      (entry) => entry.copies === 0 && entry.hasCaller('finality'),
       new ClientError('refused', sentence, { node, status: 403 }),
     )
   }

@@ -1,6 +1,7 @@
 // Frozen and restarting nodes. The clients' timeouts are far above those of these tests.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { abandonSends } from '../../../src/client/client.ts'
 import { Client, VerifiedClient } from '../../../src/client/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
@@ -23,6 +24,8 @@ describe('with a frozen node', { concurrency: true, timeout: 20_000 }, () => {
     await client.send(aMessage('one'))
     frozen.add('http://a')
     await client.send(aMessage('two'))
+    // Its next attempt at the frozen node would have no timeout.
+    abandonSends(client)
     assert.deepEqual(textsAt(b), ['one', 'two'])
   })
 

@@ -193,6 +193,20 @@ test('close throws for a message that has expired in the background, unless a wa
   }
 })
 
+test('a process exits although several of its clients keep meeting frozen nodes', async () => {
+  const program = `
+    import { Client } from ${JSON.stringify(new URL('../../../../src/client/index.ts', import.meta.url).href)}
+    let isFrozen = false
+    const fetch = async () => (isFrozen ? new Promise(() => {}) : Response.json({ ids: ['x'] }))
+    const clients = [300, 470, 710].map((timeoutMs) => new Client({ nodes: ['http://a'], fetch, timeoutMs }))
+    for (const client of clients) await client.send({ data: Uint8Array.of(1) })
+    isFrozen = true
+    await Promise.allSettled(clients.map((client) => client.wait('x', { timeoutMs: 1 })))`
+  await assert.doesNotReject(
+    promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: 60_000 }),
+  )
+})
+
 /** A connection whose first node misbehaves, and whose second is honest. */
 async function withTwoNodes(misbehave) {
   const chain = await provenChain({ validatorCount: 1 })
