@@ -101,7 +101,9 @@ class Sending:
 
     async def positions_of(self, ids: list[str], timeout: float) -> list[Position]:
         self._writer.wake()
-        return await self._waits.positions_of(ids, timeout)
+        positions = await self._waits.positions_of(ids, timeout)
+        self.queue.duplicates.forget(ids)
+        return positions
 
     async def close(self, cause: BaseException | None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""
