@@ -4,12 +4,12 @@ import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocum
 import { type AccountEntry, type AccountsFile, tokenHashOf, tokenPrefix } from '../accounts/index.ts'
 import { maxNamespaceBytes } from '../codec/index.ts'
 import type { PeerId } from '../types/index.ts'
+import { suggestion } from '../util/spelling.ts'
+import { escaped, withoutFormatCharacters } from '../util/visible-text.ts'
 import { closesAccounts } from './closed.ts'
 import { accountsPathOf, type Settings, sourceOf } from './config.ts'
 import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
-import { suggestion } from '../util/spelling.ts'
-import { escaped, withoutFormatCharacters } from '../util/visible-text.ts'
 import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
 /** Each is guaranteed a connection. */
@@ -52,15 +52,21 @@ export function accountsText(document: Document): string {
     .replace(/"(?:[^"\\\n]|\\.)*"/g, (quoted) => quoted.replace(/(?! )[\p{Zs}\p{Cf}]/gu, escaped))
 }
 
-/** @param path for errors. @throws HomeError 'wrong-config' */
-export function readAccountsFile(text: string, path: string): AccountsFile {
+/** @param path for errors.
+ *  @param acceptsAmbiguous for a backup's file, which cannot be corrected before it is restored.
+ *  @throws HomeError 'wrong-config' */
+export function readAccountsFile(
+  text: string,
+  path: string,
+  { acceptsAmbiguous = false } = {},
+): AccountsFile {
   const lines = new LineCounter()
   const document = accountsDocument(text, lines)
   try {
     const [error] = document.errors
     if (error !== undefined)
       throw new Fault({ range: error.pos }, error.message.replace(/ at line \d+.*/s, ''))
-    return new Reader(document).file()
+    return new Reader(document, acceptsAmbiguous).file()
   } catch (error) {
     if (!(error instanceof Fault)) throw error
     const cause = error.message.replace(/diseq_[\w-]*/g, `${tokenPrefix}…`)
@@ -94,18 +100,19 @@ export function awaitsAccounts(settings: Settings): boolean {
 }
 
 /** Bytes, from text such as `20GB` or `1.5 GiB`; undefined if it is no size. */
-export function sizeOf(text: string): number | undefined {
+export function sizeOf(text: string, { acceptsAmbiguous = false } = {}): number | undefined {
   const size = /^((?:\d{1,3}(?:[_ ]\d{3})+|\d+)(?:\.\d+)?(?:e\d+)?) *(?:([kmgtp])(i?)b?|b|bytes?)?$/i
   const [, digits = '', prefix, binary] = size.exec(text) ?? []
   const power = prefix === undefined ? 0 : 1 + 'kmgtp'.indexOf(prefix.toLowerCase())
   const bytes = Math.round(Number(digits.replace(/[_ ]/g, '')) * (binary ? 1024 : 1000) ** power)
   // In many languages, the point in `1.000` separates thousands.
   const isAmbiguous = (prefix === undefined ? /\.\d+$/ : /^[1-9]\d{0,2}\.000$/).test(digits)
-  return digits !== '' && Number.isFinite(bytes) && !isAmbiguous ? bytes : undefined
+  return digits !== '' && Number.isFinite(bytes) && (acceptsAmbiguous || !isAmbiguous) ? bytes : undefined
 }
 
 class Reader {
   readonly #document: Document
+  readonly #acceptsAmbiguous: boolean
   /** What each alias stands for. The library would search the whole document for each one. */
   readonly #aliased = new Map<unknown, unknown>()
   /** The fields of each entry, so that one that is merged many times is read once; undefined while it is being read. */
@@ -114,8 +121,9 @@ class Reader {
   readonly #owners = new Map<string, string>()
   #peerCount = 0
 
-  constructor(document: Document) {
+  constructor(document: Document, acceptsAmbiguous: boolean) {
     this.#document = document
+    this.#acceptsAmbiguous = acceptsAmbiguous
     const anchored = new Map<string, unknown>()
     visit(document, {
       Node: (_, node) => {
@@ -186,13 +194,15 @@ class Reader {
     if (field === 'read')
       return check(node, 'none, own or all', (text) => /^(none|own|all)$/.exec(text.toLowerCase())?.[0])
     if (quotaFields.includes(field))
-      return check(node, 'a size such as 20GB, 500 MiB or 1000, without a thousands separator', sizeOf)
+      return check(node, 'a size such as 20GB, 500 MiB or 1000, without a thousands separator', (text) =>
+        sizeOf(text, { acceptsAmbiguous: this.#acceptsAmbiguous }),
+      )
     const list = this.#resolved(node)
     return (isSeq(list) ? list.items : [node]).map((item) => {
       if (field === 'namespaces') {
         const expected = `a list of names of up to ${maxNamespaceBytes} bytes, with * only at the end`
         const pattern = check(item, expected, patternOf)
-        requireOneName(this.#resolved(item), isSeq(list) ? /,/ : /[,\s]/, name)
+        if (!this.#acceptsAmbiguous) requireOneName(this.#resolved(item), isSeq(list) ? /,/ : /[,\s]/, name)
         return pattern
       }
       const id =

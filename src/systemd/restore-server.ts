@@ -194,7 +194,11 @@ function shareAccountsFile({ system, home }: Options, gid: number): void {
   }
   if (!subdirectories.every(isRoots)) return
   // The node's user can name any file in config.yaml, such as the backup's password.
-  if (quietly(() => readAccountsFile(readFileSync(path, 'utf8'), path)) === undefined) return
+  if (
+    quietly(() => readAccountsFile(readFileSync(path, 'utf8'), path, { acceptsAmbiguous: true })) ===
+    undefined
+  )
+    return
   const isPrivate = (each: string) => (lstatSync(each).mode & 0o077) === 0
   const share = (each: string, mode: number) => {
     if (!isPrivate(each)) return

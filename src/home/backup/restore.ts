@@ -4,8 +4,8 @@
 // repeated: the home is marked until the last step, which renames the database into place.
 import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
+import type { AccountsFile } from '../../accounts/index.ts'
 import { publicKeyOf } from '../../crypto/native/index.ts'
-import { Bookmark, eachName, lockRecord, PeerFile } from '../../storage/index.ts'
 import {
   asOwner,
   currentRestriction,
@@ -13,6 +13,7 @@ import {
   withoutAliases,
   withRightsFor,
 } from '../../storage/identity.ts'
+import { Bookmark, eachName, lockRecord, PeerFile } from '../../storage/index.ts'
 import {
   exists,
   isMountPoint,
@@ -23,11 +24,11 @@ import {
 } from '../../storage/whole-file.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
+import { markUpgraded } from '../access-checks.ts'
 import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, loadConfig, readConfigFile } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
-import { markUpgraded } from '../access-checks.ts'
 import { keepGuards } from '../guards.ts'
 import { heldAccessOf, heldAccessText, readHeldAccess } from '../held-access.ts'
 import { HomeError } from '../home-error.ts'
@@ -126,7 +127,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
     if (!isUpdate) holdAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
-    withRightsFor(home, markUpgraded)
+    if (!isUpdate) withRightsFor(home, markUpgraded)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) withRightsFor(home, (own) => writeKeys(own, randomKeys()))
     const missingAccountsFile =
@@ -226,23 +227,28 @@ async function recover(
 }
 
 /** Records the tokens and peers that the restore is about to bring back. A file that the node has kept brings back nothing, but
- *  the accounts file that a service names may have come from the same snapshot. */
+ *  an accounts file that a service or a restored config.yaml names may have come from the same snapshot. */
 function holdAccess(restoring: Restoring): void {
   const { directory, home, contents, accountsFile } = restoring
   const [from, to] = [homePaths(directory), homePaths(home)]
   const hasKeptConfig = exists(to.config)
   const hasKeptAccounts = () =>
-    !accountsFile &&
-    exists(accountsPathOf(home, loadConfig({ home: hasKeptConfig ? home : directory, env: {} })))
+    hasKeptConfig && !accountsFile && exists(accountsPathOf(home, loadConfig({ home, env: {} })))
   const revivesConfig = 'config.yaml' in contents.files && !hasKeptConfig
   const { allowlist = [] } = revivesConfig ? readConfigFile(readTextFile(from.config), from.config) : {}
   const revivesAccounts = 'accounts.yaml' in contents.files && !quietly(hasKeptAccounts)
-  const accounts = revivesAccounts ? readAccountsFile(readTextFile(from.accounts), from.accounts) : undefined
+  const accounts = revivesAccounts ? accountsIn(directory) : undefined
   const held = heldAccessOf(accounts, allowlist)
   if (Object.keys(held).length === 0) return
   withRightsFor(to.heldAccess, (own) =>
     replaceFileSync(own, heldAccessText({ ...readHeldAccess(own), ...held })),
   )
+}
+
+/** The node refuses an ambiguous value when it starts, and names its line in the restored file. */
+function accountsIn(backup: string): AccountsFile {
+  const path = homePaths(backup).accounts
+  return readAccountsFile(readTextFile(path), path, { acceptsAmbiguous: true })
 }
 
 /** @returns the files that were kept although the backup's differ. */
@@ -265,7 +271,7 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
   // `diseq accounts` does not see the service's variables, and must edit the file that the node will read.
   if (accountsFile) withRightsFor(home, (own) => keepGuards(own, accountsFile, { isReplacing: true }))
   if ('accounts.yaml' in contents.files) {
-    readAccountsFile(readTextFile(from.accounts), from.accounts)
+    accountsIn(directory)
     const path = accountsTarget(restoring).path
     const isMissing = !exists(path)
     if (path.startsWith(resolve(home) + sep)) {

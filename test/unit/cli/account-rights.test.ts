@@ -1,5 +1,6 @@
 // What is not granted is refused: by the accounts commands, and by the checks that precede a node's start.
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import {
   appendFileSync,
   existsSync,
@@ -13,6 +14,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client, ClientError } from '../../../src/client/index.ts'
 import { markUpgraded } from '../../../src/home/access-checks.ts'
+import { contentsIn, contentsText } from '../../../src/home/backup/contents.ts'
 import { recordAccounts } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
@@ -158,4 +160,37 @@ test("a restore admits none of the backup's tokens and listed peers until they a
 
   await succeeds('restore', backup, '--home', home)
   assert.deepEqual((await storedAccess(home)).restored, [], 'a home that has kept its files revives nothing')
+})
+
+test('an accounts file that 0.9.0 accepted is restored although it is ambiguous, and its tokens are held', async (t) => {
+  const { home, paths, run } = aHome(t)
+  await run('add acme --namespace orders')
+  const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+  await succeeds('backup', backup, '--home', home)
+  const text = readFileSync(paths.accounts, 'utf8')
+  const ambiguous = text.replace(/namespaces:\s*(\[ ?orders ?\]|- orders)/, 'namespaces: orders, invoices')
+  const contents = contentsIn(backup)
+  const files = { ...contents?.files, 'accounts.yaml': createHash('sha256').update(ambiguous).digest('hex') }
+  writeFileSync(join(backup, 'accounts.yaml'), ambiguous)
+  writeFileSync(join(backup, 'backup.json'), contentsText({ ...contents, files }))
+  await succeeds('restore', backup, '--home', restored)
+  await refuses(/looks like several names/, 'accounts', 'list', '--home', restored)
+  writeFileSync(homePaths(restored).accounts, text)
+  assert.deepEqual(
+    (await storedAccess(restored)).restored.map(({ id }) => id),
+    ['acme'],
+  )
+})
+
+test('a restore holds the tokens of an accounts file that only the restored config.yaml names', async (t) => {
+  const { home, paths, run } = aHome(t)
+  appendFileSync(paths.config, `accountsFile: ${JSON.stringify(join(tempDir(t), 'accounts.yaml'))}\n`)
+  await run('add acme')
+  const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+  await succeeds('backup', backup, '--home', home)
+  await succeeds('restore', backup, '--home', restored)
+  assert.deepEqual(
+    (await storedAccess(restored)).restored.map(({ id }) => id),
+    ['acme'],
+  )
 })
