@@ -215,6 +215,13 @@ test("allowing a company's name releases all its keys, and allowing an id only t
   }
 })
 
+test("allowing a company's name does not let in its stolen key", async (t) => {
+  const node = aCommandedNode(t)
+  await node.run('deny', dansKey)
+  assert.match(await node.run('allow', dansName).catch(String), new RegExp(`pass its id: ${dansKey}`))
+  assert.deepEqual(node.listsInHome(), { allowlist: [], denylist: [dansKey] })
+})
+
 test("a backup without keys passes a company's denial on", async (t) => {
   const node = aCommandedNode(t)
   await node.run('deny', dansName)

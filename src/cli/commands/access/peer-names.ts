@@ -1,8 +1,8 @@
 // Finds the peers that the arguments of `diseq access` mean.
 import { peerIds } from '../../../home/option-types.ts'
-import { editDistance } from '../../../util/spelling.ts'
 import { nameText } from '../../../membership/names.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
+import { editDistance } from '../../../util/spelling.ts'
 import { UsageError } from '../../errors.ts'
 
 export type Peer = Pick<AccessView['peers'][number], 'name' | 'reasons' | 'owner'> & {
@@ -33,7 +33,14 @@ export function peersOf(word: string, view: AccessView | undefined, takesAllOfNa
     isCompany: isRegistered(peer) && (takesAllOfName || isDeniedName),
   }))
   if (named.length === 0) throw new UsageError(`${word}: not a peer id, nor a peer's name in "diseq access"`)
-  if (named.length === 1 || takesAllOfName) return named
+  if (takesAllOfName) return named
+  const deniedKey = named.find((peer) => isRegistered(peer) && peer.reasons.includes('denylist'))
+  // A key that is denied by its id may be stolen, so its company's name must not let it in.
+  if (named.length === 1 && deniedKey !== undefined && !isDeniedName)
+    throw new UsageError(
+      `${word} is not denied by name, but its key is; to allow that key, pass its id: ${deniedKey.peerId}`,
+    )
+  if (named.length === 1) return named
   // Allowing a company must not put its standby on the allowlist.
   if (isDeniedName) return named.filter(({ isCompany }) => isCompany)
   const choices = named.map(({ peerId, reasons }) => `${peerId} (${reasons.join(', ')})`)
