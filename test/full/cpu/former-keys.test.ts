@@ -192,7 +192,7 @@ test('the Python verifier accepts no forged proof under a checkpoint', { skip: l
     const anchor = world.checkpointAt(world.honest.blocks.length - 1)
     const real = { anchor, proof: there(proofsOf(world.honest, anchor.height + 1, 1).headers) }
     const cases = [...forgedProofs(world, 20), real]
-    const verdicts = python(cases.map(({ anchor, proof }) => [genesis, [anchor], [proof]]))
+    const verdicts = python(cases.map(({ anchor, proof }) => [genesis, '--checkpoint', [anchor], [proof]]))
     assert.ok(verdicts.at(-1)?.ok, verdicts.at(-1)?.output)
     for (const [at, { anchor }] of cases.slice(0, -1).entries())
       assert.ok(
