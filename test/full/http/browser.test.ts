@@ -87,7 +87,10 @@ async function consumeOne({ genesis, nodes }: Errand): Promise<number> {
 }
 
 async function consumeInTabs(browser: Awaited<ReturnType<typeof aBrowser>>, errand: Errand): Promise<void> {
-  const [context, bundle] = [await browser.newContext(), await bundleOf('diseqClients', 'client', 'light')]
+  const [context, bundle] = [
+    await browser.newContext(),
+    await bundleOf('diseqClients', 'client', 'client/consumer'),
+  ]
   const consumers: Promise<number>[] = []
   const held = new Set<unknown>()
   context.on('request', (request) => request.url().includes('waitMs') && held.add(request))
@@ -139,7 +142,7 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
       const own = await browser.newPage()
       // A page of the node's own origin. The operator has to allow others.
       await own.goto(`${node}/health/live`)
-      await own.evaluate(await bundleOf('diseqClients', 'client', 'light'), undefined)
+      await own.evaluate(await bundleOf('diseqClients', 'client', 'client/consumer'), undefined)
       const genesis = JSON.stringify(await client.genesis())
       const done = await own.evaluate(runClients, { genesis, nodes: ['http://127.0.0.1:1', node] })
       assert.deepEqual(done, {
@@ -160,7 +163,7 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
     const [own = '', other = ''] = addresses
     const visitor = await browser.newPage()
     await visitor.goto(`${own}/health/live`)
-    await visitor.evaluate(await bundleOf('diseqClients', 'client', 'light'), undefined)
+    await visitor.evaluate(await bundleOf('diseqClients', 'client', 'client/consumer'), undefined)
     const visit = () =>
       visitor.evaluate(async (node: string) => {
         const client = new diseqClients.Client({ nodes: [node] })

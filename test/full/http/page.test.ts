@@ -123,7 +123,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
   await t.test('a finalization that nobody signed is refused', async (t) => {
     const forge = (proof) => ({ ...proof, finalization: proof.finalization.replace(/....$/, 'AAA=') })
     const address = await aLyingNode(t, node, { '/v1/headers': forge })
-    const page = await open('#/checks', { address })
+    const page = await open('#/verification', { address })
     await seen(page, `Block 1 failed verification: ${refusalMessages['bad-signature']}`)
     await page.close()
   })
@@ -226,7 +226,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
   })
 
   await t.test('a node that has only the last blocks is asked for these', async (t) => {
-    await send({ data: bytes('one more'), namespace: 'page' })
+    await send({ data: bytes('the last one'), namespace: 'page' })
     const address = await aLyingNode(t, node, { '/v1/status': (status) => ({ ...status, firstHeight: 2 }) })
     const page = await browser.newPage()
     const refuse = (route) => route.fulfill({ status: 410, json: { code: 'pruned', detail: 'It is gone.' } })
@@ -254,7 +254,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
   })
 
   await t.test('another genesis than the pinned one is an alarm', async () => {
-    const page = await open('#/checks')
+    const page = await open('#/verification')
     await page.getByRole('button', { name: 'Pin this genesis' }).click()
     await page.getByRole('button', { name: 'Unpin' }).waitFor()
     await page.evaluate(
@@ -474,7 +474,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
   })
 
   await t.test('the node view shows identity, peers, the disk and the log level', async () => {
-    const page = await open('#/operator')
+    const page = await open('#/node')
     const { peerId, version } = await (await fetch(`${node}/v1/status`)).json()
     await seen(page, peerId)
     await statOf(page, 'Version').getByText(version).waitFor()
@@ -553,8 +553,8 @@ test('the explorer', { skip: noBrowser }, async (t) => {
         '#/validators',
         '#/pool',
         '#/compare',
-        '#/checks',
-        '#/operator',
+        '#/verification',
+        '#/node',
       ]
       for (const colorScheme of ['light', 'dark']) {
         const width = colorScheme === 'light' ? 1280 : 360
