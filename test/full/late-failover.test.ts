@@ -62,6 +62,9 @@ test('a payment is final once, although its client meets a new pruning node eras
 
   assert.deepEqual(reported.toSorted(), ids.toSorted())
   await assert.rejects(atFollower.send(old[1]), { status: 410 })
-  const final = await Array.fromAsync(atValidator.read('payments'), ({ data }) => `${Buffer.from(data)}`)
+  const final = await Array.fromAsync(
+    atValidator.read('payments', { from: 'oldest' }),
+    ({ data }) => `${Buffer.from(data)}`,
+  )
   assert.deepEqual(final, ['last'])
 })

@@ -18,6 +18,9 @@ export interface BlockName {
   readonly id?: string | undefined
 }
 
+/** The node responds, but has not reached the anchor. */
+export class LacksAnchor extends ClientError {}
+
 export class Anchor {
   /** Present if the client has a genesis file. */
   readonly sets: KnownSets | undefined
@@ -61,7 +64,7 @@ export class Anchor {
     const [tip, own] = [tipOf(reply), { ...context, nodeId: reply.nodeId }]
     if (tip.height < anchor.height) {
       const sentence = `${node} lacks final block ${anchor.height}: it is behind, or the chain was rolled back`
-      throw new ClientError('busy', sentence, { node })
+      throw new LacksAnchor('busy', sentence, { node })
     }
     if (
       anchor.height > 0 &&

@@ -2,6 +2,7 @@
 // is pointless or has taken `busyTimeoutMs`. So a further node never makes a call fail (protocol CL9).
 import { Busy, CatchingUp, ClientError, DiskStalled, isDenied, OverQuota } from '../core/errors.ts'
 import { isDown, pollMs } from '../core/retries.ts'
+import { LacksAnchor } from './anchor.ts'
 import type { Entry } from './entry.ts'
 import type { Sending } from './link.ts'
 import { giveUp } from './refusals.ts'
@@ -43,7 +44,7 @@ export class Failures {
     const { queue } = this.#sending
     if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: queue.callCount })
     // Only a running node sends these errors.
-    if (failure instanceof DiskStalled || failure instanceof CatchingUp) this.#known.add(node)
+    if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
     const [hopeless, told] = [new Map<Entry, ClientError>(), new Set<unknown>()]
     let thrown: unknown
