@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { Client } from '../../../src/client/index.ts'
 import { keyOfData } from '../../../src/trie/verify.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
@@ -218,7 +219,9 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
       rmSync(home, { recursive: true })
       cpSync(copy, home, { recursive: true })
       await network.start(0)
-      await send('after the restore')
+      // The earlier client has seen a block that is gone, so it refuses this node.
+      const message = { data: bytes('after the restore'), namespace: 'orders' }
+      await new Client({ nodes: [address] }).send(message, { isFinalAwaited: true })
       await seen(page, 'after the restore')
       await seen(page, 'Block 2 is not the one that this page verified before the node restarted.')
       await lacks(page, /lost by the restore|Do not trust/)
