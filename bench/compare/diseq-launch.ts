@@ -117,13 +117,15 @@ async function makeHomes(
     names.map(async (name, index) => `${name}=${host}:${await portTo(basePort + 2 * index)}`),
   )
   // With peer exchange, validators would learn each other's own ports, and bypass a delay.
-  const peers = `--hosts ${hosts.join(' ')} --pex off --allowlist ${peerId}`
+  const peers = `--hosts ${hosts.join(' ')} --pex off --allowlist ${peerId}@self`
   const interval = intervalMs === undefined ? '' : ` --block-interval-ms ${intervalMs}`
   const init = (name: string, index: number): Home => {
     const port = basePort + 2 * index
     const addresses = `--p2p /ip4/${host}/tcp/${port} --http ${host}:${port + 1}`
     diseq(`init --home ${name} --genesis ${genesis} ${launchFlags.init}${interval} ${peers} ${addresses}`)
-    const token = diseq(`accounts add ${name} --home ${name} --all-namespaces --bytes-per-day 1000GB`)
+    const token = diseq(
+      `accounts add ${name} --home ${name} --all-namespaces --bytes-per-day 1000GB --of self`,
+    )
     return { name, url: `http://${host}:${port + 1}`, authorization: `Bearer ${token.trim()}` }
   }
   return { validators: names.map(init), follower: init('follower', count) }

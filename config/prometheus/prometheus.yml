@@ -10,7 +10,7 @@ scrape_configs:
   - job_name: diseq
     metrics_path: /metrics
     # Nodes with accounts need a token. Create the file beside this one, and uncomment the last line:
-    #   diseq accounts add prometheus --monitor > diseq.token
+    #   diseq accounts add prometheus --monitor --of self > diseq.token
     #authorization: { credentials_file: diseq.token }
     static_configs:
       - targets:

@@ -3,7 +3,7 @@ import type { PeerId } from '../types/index.ts'
 import { Account, type AccountOptions } from './account.ts'
 import { Caller, type TokenUse } from './caller.ts'
 import { admitsEntry, type Owner, type OwnerState } from './owners.ts'
-import type { AccountsFile } from './terms.ts'
+import { type AccountsFile, anonymousGrants, withoutAnonymous } from './terms.ts'
 import { tokenHashOf, tokenIn } from './tokens.ts'
 
 /** The account of commands that use the node's home. No account in the file can have this name. */
@@ -15,10 +15,10 @@ export class Accounts {
   /** Sees every request with a token, and sees it again if it is refused. */
   observer: { onUse(use: TokenUse): void; onRefusal(use: TokenUse): void } | undefined
   /** What the chain says of an owner. The network sets it, and calls `recheck` when an answer changes. */
-  stateOfOwner: (owner: Owner) => OwnerState = (owner) => (owner === 'self' ? 'self' : 'unknown')
-  /** Token hashes and peer ids from a restored backup, which are refused until the operator confirms them. Call `recheck` after
-   *  a change. */
-  held: ReadonlySet<string> = new Set()
+  stateOfOwner: (owner: Owner | undefined) => OwnerState = (owner = 'self') =>
+    owner === 'self' ? 'self' : 'unknown'
+  /** Whether the node's validator has been removed, so that it serves no messages. Call `recheck` after a change. */
+  isOutgoing = false
   readonly anonymousClients: Account
   readonly anonymousPeers: Account
   readonly #options: AccountOptions
@@ -27,7 +27,9 @@ export class Accounts {
   readonly #byToken = new Map<string, Account>()
   readonly #byPeer = new Map<PeerId, Account>()
   readonly #listeners = new Set<() => void>()
+  #written: AccountsFile | undefined
   #file: AccountsFile | undefined
+  #held: ReadonlySet<string> = new Set()
 
   /** Nothing is restricted until `replace` is called. */
   constructor(options: AccountOptions = { now: () => 0, validatorCount: () => 1 }) {
@@ -53,7 +55,25 @@ export class Accounts {
     return this.#byPeer
   }
 
-  replace(file: AccountsFile): void {
+  /** Token hashes, peer ids and anonymous entries from a restored backup, which are refused until the operator confirms them. */
+  get held(): ReadonlySet<string> {
+    return this.#held
+  }
+
+  set held(held: ReadonlySet<string>) {
+    this.#held = held
+    if (this.#written === undefined) this.recheck()
+    else this.replace(this.#written)
+  }
+
+  /** The anonymous entries whose rights await the operator's confirmation. */
+  get heldAnonymous(): string[] {
+    return anonymousGrants(this.#written).filter((name) => this.#held.has(name))
+  }
+
+  replace(written: AccountsFile): void {
+    this.#written = written
+    const file = withoutAnonymous(written, this.heldAnonymous)
     this.#file = file
     this.anonymousClients.terms = file.anonymousClients ?? { read: 'all' }
     this.anonymousPeers.terms = file.anonymousPeers ?? {}
@@ -104,12 +124,13 @@ export class Accounts {
     return this.held.has(peer) ? undefined : this.#ifAdmitted(this.#byPeer.get(peer))
   }
 
-  /** Whether the token is an account's, and awaits the operator's confirmation. */
+  /** Whether the rights of a token, or of a client without one, await the operator's confirmation. */
   isHeldToken(hash: string | undefined): boolean {
-    return hash !== undefined && this.held.has(hash) && this.#byToken.has(hash)
+    if (hash === undefined) return this.heldAnonymous.includes('anonymousClients')
+    return this.held.has(hash) && this.#byToken.has(hash)
   }
 
-  /** Undefined unless the token belongs to an account with an owner. */
+  /** Undefined unless the token belongs to an account. */
   ownerStateOfToken(hash: string | undefined): OwnerState | undefined {
     return this.#ownerStateOf(hash === undefined ? undefined : this.#byToken.get(hash))
   }
@@ -119,6 +140,6 @@ export class Accounts {
   }
 
   #ownerStateOf(account: Account | undefined): OwnerState | undefined {
-    return account?.owner === undefined ? undefined : this.stateOfOwner(account.owner)
+    return account && this.stateOfOwner(account.owner)
   }
 }

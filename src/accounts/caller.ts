@@ -17,11 +17,14 @@ export interface TokenUse {
 interface Directory {
   readonly anonymousClients: Account
   readonly homeTokenHash: string | undefined
+  readonly isOutgoing: boolean
   ofToken(hash: string | undefined): Account | undefined
   ownerStateOfToken(hash: string | undefined): OwnerState | undefined
   isHeldToken(hash: string | undefined): boolean
   onChange(listener: () => void): () => void
 }
+
+type Action = Need | 'message' | 'operate' | { readonly writeTo: string | undefined }
 
 const invalidTokenReasons: Partial<Record<OwnerState, string>> = {
   left: 'The token is not valid on this node, because its owner is no longer a validator.',
@@ -57,7 +60,7 @@ export class Caller {
   /** A token adds to the anonymous right to read. Writes have one payer, whose terms alone decide. */
   allows(need: Need): boolean {
     const { account } = this
-    if (account === undefined) return false
+    if (account === undefined || (this.#accounts.isOutgoing && readsMessages(need))) return false
     return (
       grants(account.terms, need) || (need !== 'write' && grants(this.#accounts.anonymousClients.terms, need))
     )
@@ -69,20 +72,22 @@ export class Caller {
   }
 
   /** Counts a refusal and explains it. @param action such as `read namespace "a"`. */
-  deny(action: Need | 'message' | 'operate' | { readonly writeTo: string | undefined }): Denial {
+  deny(action: Action): Denial {
     const { account } = this
     const owner = this.#accounts.ownerStateOfToken(this.#tokenHash)
     // Clients retry this, whereas they give up on an invalid token.
     if (owner === 'unconfirmed' || owner === 'unknown')
       return {
         code: 'not-ready',
-        reason: "This node has yet to confirm that the token's owner is a validator.",
+        reason: 'This node has yet to confirm that the token has an owner who is a validator.',
       }
     if (this.#accounts.isHeldToken(this.#tokenHash) && admitsEntry(owner))
       return {
         code: 'not-ready',
-        reason: 'This node was restored, and its operator has yet to confirm this token.',
+        reason: `This node was restored, and its operator has yet to confirm ${this.#tokenHash ? 'this token' : 'access without a token'}.`,
       }
+    if (account !== undefined && this.#accounts.isOutgoing && readsMessages(action))
+      return { code: 'not-ready', reason: "This node's validator has been removed; read from another node." }
     const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
     ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1
     this.#onDenied?.()
@@ -98,7 +103,11 @@ export class Caller {
   }
 }
 
-function textOf(action: Parameters<Caller['deny']>[0]): string {
+function readsMessages(action: Action): boolean {
+  return typeof action === 'object' ? !('writeTo' in action) : action === 'all' || action === 'message'
+}
+
+function textOf(action: Action): string {
   if (action === 'write') return 'write through this node'
   if (action === 'operate') return 'use this route, because it is read-only'
   if (action === 'chain') return 'read from this node'

@@ -8,6 +8,7 @@ export type { QuotaState } from './quota.ts'
 export {
   type AccountEntry,
   type AccountsFile,
+  anonymousGrants,
   billedPatterns,
   covers,
   grants,

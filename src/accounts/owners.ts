@@ -1,4 +1,4 @@
-// The owner of an account or a listed peer (docs/run/permissioned.md).
+// The owner of an account or a listed peer (docs/reference/access.md).
 import type { PeerId } from '../types/index.ts'
 
 /** This node's own operator, or a validator's, by any peer id that the validator has had. */
@@ -10,7 +10,7 @@ export const ownerStates = [
   'validator',
   /** A validator of the newest known set, which may have ended without this node's knowledge. */
   'unconfirmed',
-  /** This node lacks the sets that would tell. */
+  /** This node lacks the sets that would tell, or it is closed and the entry names no owner. */
   'unknown',
   'denied',
   'left',

@@ -66,6 +66,19 @@ export function restrictsReading({ anonymousClients = { read: 'all' } }: Account
   return !grants(anonymousClients, 'all')
 }
 
+/** The names of the anonymous entries that grant any right. */
+export function anonymousGrants(file: AccountsFile | undefined): string[] {
+  if (file === undefined) return []
+  const { anonymousClients = { read: 'all' }, anonymousPeers = {} } = file
+  return Object.entries({ anonymousClients, anonymousPeers }).flatMap(([name, terms]) =>
+    grants(terms, 'chain') ? name : [],
+  )
+}
+
+export function withoutAnonymous(file: AccountsFile, names: readonly string[]): AccountsFile {
+  return { ...file, ...Object.fromEntries(names.map((name) => [name, { bytesPerDay: 0 }])) }
+}
+
 /** The namespaces on an account's bill. One that only reads, and may read everything, gets everybody's. */
 export function billedPatterns(terms: Terms): readonly string[] {
   const isObserver = terms.read === 'all' && !grants(terms, 'write')

@@ -34,13 +34,11 @@ export interface OwnerView {
   readonly state: OwnerState
 }
 
-/** A listed peer or an account that no owner's removal would end. */
-export interface UnownedView {
+/** A listed peer or an account. */
+export interface EntryView {
   readonly kind: 'peer' | 'account'
   /** The peer id, or the account's name. */
   readonly id: string
-  /** False if a validator has left since the operator added or confirmed it. */
-  readonly isConfirmed: boolean
 }
 
 /** An open change request that is published, or that this node's validator has signed. */
@@ -67,9 +65,10 @@ export interface AccessView {
   })[]
   /** The validators that are denied by name, each with all the keys that it has had. */
   readonly deniedCompanies: readonly { readonly name: string; readonly keys: readonly PeerId[] }[]
-  readonly unowned: readonly UnownedView[]
+  /** The entries without an owner, which a closed node refuses. */
+  readonly unowned: readonly EntryView[]
   /** The entries from a restored backup that the node refuses until the operator confirms them. */
-  readonly restored: readonly Pick<UnownedView, 'kind' | 'id'>[]
+  readonly restored: readonly EntryView[]
   readonly requests: readonly OpenRequestView[]
   /** False while the node has blocks that it has not searched for requests yet. */
   readonly hasAllRequests: boolean

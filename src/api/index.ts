@@ -1,11 +1,11 @@
 // The HTTP API: the original DISEQ's routes, `/v1` and health checks. The node implements its ports.
 export type {
   AccessView,
+  EntryView,
   OpenRequestView,
   OwnerView,
   RightsView,
   SightingView,
-  UnownedView,
 } from './access-view.ts'
 export { ReadBudget, type ReadFigures, readMemoryBytes } from './budget/read-budget.ts'
 export { WriteBudget, type WriteFigures } from './budget/write-budget.ts'

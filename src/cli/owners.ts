@@ -1,4 +1,4 @@
-// What `diseq access` and `diseq accounts` share: the option `--of`, and the record of confirmed entries.
+// What `diseq access` and `diseq accounts` share: the option `--of`, and the release of a backup's entries.
 import { Option } from 'commander'
 import type { Owner } from '../accounts/index.ts'
 import { heldAccessText, readHeldAccess } from '../home/held-access.ts'
@@ -6,9 +6,8 @@ import { homePaths } from '../home/home-paths.ts'
 import { peerIds } from '../home/option-types.ts'
 import { suggestion } from '../util/spelling.ts'
 import { isThere, plainValue } from '../home/text.ts'
-import { ConfirmedEntries, type Entry } from '../node/accounts/confirmed-entries.ts'
 import { nameText } from '../membership/names.ts'
-import type { AccessView, OwnerView } from '../node/api/access-view.ts'
+import type { AccessView, EntryView, OwnerView } from '../node/api/access-view.ts'
 import type { PeerId } from '../types/index.ts'
 import { UsageError } from './errors.ts'
 import { rewrite } from './file-edits.ts'
@@ -21,9 +20,13 @@ interface Registry extends Pick<AccessView, 'validators' | 'peers'> {
 
 export function ownerOption(): Option {
   const text =
-    "its owner: a validator's name or peer id, with whose removal or denial it ends; or self, or none"
+    "its owner: a validator's name or peer id, with whose removal or denial it ends; or self; or none, unless the node is closed"
   return new Option('--of <validator>', text).argParser((word) => plainValue(word).normalize('NFC'))
 }
+
+/** Why a closed node takes no entry without an owner. */
+export const ownerRequired =
+  'needs an owner, because this node is closed; pass --of with the name of the validator whose company uses it, or --of self'
 
 /** Binds a name to a key, so that a later validator of that name does not inherit the entry. Null stands for no owner.
  *  @param registryOf gives undefined without a home. @throws UsageError */
@@ -73,15 +76,8 @@ export function ownerText({ name, peerId, state }: OwnerView): string {
   return `${name ?? peerId}${state === 'validator' ? '' : ` (${state})`}`
 }
 
-/** Records that the operator wants these entries, knowing the changes of validators up to this set. */
-export function recordConfirmed(home: string, entries: readonly Entry[], setNumber: number): void {
-  if (setNumber === 0 || entries.length === 0) return
-  const path = homePaths(home).confirmed
-  rewrite(path, new ConfirmedEntries(path).textWith(entries, setNumber))
-}
-
 /** Lets the node admit these entries of a restored backup, or all of them. */
-export function releaseHeld(home: string, entries: readonly Entry[] | 'all'): void {
+export function releaseHeld(home: string, entries: readonly EntryView[] | 'all'): void {
   const path = homePaths(home).heldAccess
   if (!isThere(path)) return
   const stays = (key: string) => entries !== 'all' && entries.every(({ kind, id }) => key !== `${kind} ${id}`)
@@ -100,7 +96,7 @@ export function requireNoSuccessor(ids: readonly string[], view: AccessView | un
   )
   if (successor !== undefined)
     throw new UsageError(
-      `nothing was changed, because ${successorText(successor)}, or else first clear the entry's owner with --of none`,
+      `nothing was changed, because ${successorText(successor)}, or else first pass --of self for its entry`,
     )
 }
 

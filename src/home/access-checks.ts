@@ -1,11 +1,13 @@
 // Refuses access settings that are unsafe or unclear. A node makes these checks before it opens its database, so the previous
 // release can still run the home. They only read files, so a command can make them while that release is running.
 import { statSync } from 'node:fs'
-import { type AccountsFile, restrictsReading } from '../accounts/index.ts'
+import { type AccountsFile, restrictsReading, splitEntry } from '../accounts/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { accountsOfHome } from './accounts-file.ts'
-import { closesAccounts, effectiveAccounts } from './closed.ts'
+import { checkpointIn } from './checkpoint.ts'
+import { closesAccounts, effectiveAccounts, isClosedNode } from './closed.ts'
 import { accountsPathOf, type NodeConfig, type Settings } from './config.ts'
+import { readGenesisFile } from './genesis.ts'
 import { permissioningOf } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -27,14 +29,53 @@ export function checkAccessSettings(home: string, settings: Settings): void {
   const [path, paths] = [accountsPathOf(home, config), homePaths(home)]
   requireAnonymousEntries(file, path, config)
   requireLatestFile(home, path)
+  // A node that has run refuses only the entries, so that neither an edit nor an adopted guard stops a validator.
+  if (isClosedNode(config) && !(isThere(paths.database) && isThere(paths.upgraded)))
+    requireOwners(home, file, config)
   // Releases up to 0.9.0 admitted every peer to such a node. Dropping its sentries or followers unasked could halt the chain.
-  const isFromEarlierRelease = isThere(paths.database) && !isThere(paths.upgraded)
   const isImplied =
     permissioningOf(settings) === 'by-accounts' && restrictsReading(effectiveAccounts(file, config))
-  if (isFromEarlierRelease && isImplied)
+  if (isFromEarlierRelease(home) && isImplied)
     throw new HomeError(
       'wrong-config',
       `${path} restricts reading, but this node has admitted every peer so far, and a peer receives every block; in ${paths.config}, set "permissioned: on" and put the peers that must stay on the allowlist, or set "permissioned: off"`,
+    )
+}
+
+/** Whether a release up to 0.9.0 has run the home, or the one that it was restored from, and no later release has. */
+export function isFromEarlierRelease(home: string): boolean {
+  const { database, heldAccess, upgraded } = homePaths(home)
+  return (isThere(database) || isThere(heldAccess)) && !isThere(upgraded)
+}
+
+/** The peer ids in the three lists that admit peers. */
+export function listedPeersOf({
+  allowlist = [],
+  persistentPeers = [],
+  privatePeerIds = [],
+}: Partial<NodeConfig>): string[] {
+  const entries = [...allowlist, ...persistentPeers, ...privatePeerIds]
+  return [...new Set(entries.map((entry) => splitEntry(entry.slice(entry.lastIndexOf('/') + 1)).peer))]
+}
+
+/** @throws HomeError with the commands that give an owner to each entry that a closed node would refuse. */
+function requireOwners(home: string, { accounts = {} }: AccountsFile, config: NodeConfig): void {
+  const paths = homePaths(home)
+  const { validators } = checkpointIn(paths)?.set ?? readGenesisFile(paths.genesis)
+  const owned = config.allowlist.filter((entry) => splitEntry(entry).owner !== undefined)
+  const exempt = [...owned, ...config.denylist, ...validators.map(({ peerId }) => peerId)]
+  const commands = [
+    ...listedPeersOf(config)
+      .filter((peer) => exempt.every((entry) => splitEntry(entry).peer !== peer))
+      .map((peer) => `"diseq access allow ${peer} --of OWNER"`),
+    ...Object.entries(accounts).flatMap(([name, { owner }]) =>
+      owner ? [] : `"diseq accounts set ${name} --of OWNER"`,
+    ),
+  ]
+  if (commands.length > 0)
+    throw new HomeError(
+      'wrong-config',
+      `${home}: on a closed node every listed peer and account needs an owner, which is a validator's name or self; remove these entries, or run ${commands.join(', ')}`,
     )
 }
 

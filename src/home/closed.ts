@@ -25,6 +25,11 @@ export function closesAccounts({ closed, requireAccounts }: NodeConfig): boolean
   return closed === 'on' && requireAccounts === 'on'
 }
 
+/** Whether the node has both guards. It then admits only confirmed validators, and only entries with an owner. */
+export function isClosedNode(config: NodeConfig): boolean {
+  return config.permissioned === 'on' && closesAccounts(config)
+}
+
 /** The accounts as a node applies them. A closed one lets anonymous clients read only if the file says so. */
 export function effectiveAccounts(file: AccountsFile, config: NodeConfig): AccountsFile {
   if (!closesAccounts(config)) return file

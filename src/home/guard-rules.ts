@@ -1,4 +1,4 @@
-// Decides which guards a node has, and which it may adopt from its peers. docs/run/permissioned.md has the same table.
+// Decides which guards a node has, and which it may adopt from its peers. docs/reference/access.md has the same table.
 import { type NodeConfig, optionOf } from './options.ts'
 
 export type Guard = 'closed' | 'permissioned' | 'requireAccounts'

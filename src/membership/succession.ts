@@ -11,11 +11,6 @@ interface OperatorStatus {
   readonly validator: Validator
   /** It is `unknown` if the keys have no voting power, and this node lacks the change that removed them. */
   readonly state: 'current' | 'left' | 'unknown'
-  /** The number of the first set without the operator, or an upper bound if the state is `unknown`. It is 0 while the
-   *  operator is a validator. */
-  readonly leftIn: number
-  /** Like `leftIn`, but for the key that was looked up. The two differ if that key was rotated. */
-  readonly retiredIn: number
 }
 
 /** Maps each outgoing validator to the incoming one that succeeds it. A change is a rotation only if exactly one validator
@@ -65,13 +60,6 @@ export class Succession {
     return this.#operators
   }
 
-  /** The operator that was removed last, counting those whose state is `unknown`; undefined if none has been removed. */
-  get lastRemoval(): OperatorStatus | undefined {
-    let last: OperatorStatus | undefined
-    for (const operator of this.operators.values()) if (operator.leftIn > (last?.leftIn ?? 0)) last = operator
-    return last
-  }
-
   /** Who joined and who left, between each two known sets. The changes across missing sets count as one. */
   get changes(): PowerChange[] {
     const sets = [...this.#members].sort(([a], [b]) => a - b).map(([, members]) => members)
@@ -97,22 +85,21 @@ export class Succession {
   #resolveOperators(): Map<PeerId, OperatorStatus> {
     const { validators } = this.#newest
     const operators = validators.map((validator): OperatorStatus | undefined =>
-      validator.power > 0 ? { validator, state: 'current', leftIn: 0, retiredIn: 0 } : undefined,
+      validator.power > 0 ? { validator, state: 'current' } : undefined,
     )
-    let { number } = this.#newest
-    for (; this.#departures.has(number); number--)
+    for (let { number } = this.#newest; this.#departures.has(number); number--)
       for (const [index, successor = -1] of this.#departures.get(number) ?? []) {
         const validator = validators[index]
         if (validator === undefined) continue
         // `rotationsOf` has matched the names already, but perhaps in a set from an older link, which former validators can
         // forge (protocol E9). So a successor counts only if the newest registry also gives both entries the same name.
         const inherited = validators[successor]?.name === validator.name ? operators[successor] : undefined
-        operators[index] ??= { validator, state: 'left', leftIn: number, ...inherited, retiredIn: number }
+        operators[index] ??= inherited ?? { validator, state: 'left' }
       }
     return new Map(
       validators.map((validator, index) => [
         validator.peerId,
-        operators[index] ?? { validator, state: 'unknown', leftIn: number, retiredIn: number },
+        operators[index] ?? { validator, state: 'unknown' },
       ]),
     )
   }

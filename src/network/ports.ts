@@ -143,6 +143,8 @@ type Announcements = Readonly<Record<string, readonly ValidatorIndex[]>>
 
 /** The operator's peering policy. A peer in any list but the denylist is a listed peer (peers/access.ts). */
 export interface PeerPolicy {
+  /** This node's own peer id. */
+  readonly self?: PeerId
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
   /** The node is also permissioned while its accounts restrict reading, because a peer receives every block. */

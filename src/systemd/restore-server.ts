@@ -164,9 +164,10 @@ async function restoreDownload(directory: string, saved: Saved, options: Options
   for (const name of peerVariables)
     if (variables[name])
       note(
-        `Warning: the service sets ${name}=${variables[name]}. Remove any peer that you have revoked from it.`,
+        `Warning: the service sets ${name}=${variables[name]}. Remove any peer that you have revoked from it, before "diseq access confirm".`,
       )
-  const restored = await restore({ directory, home, accountsFile, onProgress })
+  const listedPeers = peerVariables.flatMap((name) => variables[name]?.match(/(?<!@)12D3KooW\w+/g) ?? [])
+  const restored = await restore({ directory, home, accountsFile, listedPeers, onProgress })
   if (hasSettings && restored.owner !== undefined) shareAccountsFile(options, restored.owner.gid)
   const edited = quietly(() => accountsPathOf(home, loadConfig({ home, env: {} })))
   if (

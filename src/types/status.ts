@@ -133,6 +133,8 @@ export interface NodeStatus {
     | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
+  /** Present only if the node denies validators by name. */
+  readonly deniedNames?: readonly string[]
   readonly pool: {
     readonly messageCount: number
     readonly sizeBytes: number

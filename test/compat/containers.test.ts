@@ -176,7 +176,7 @@ test("the tarball's image runs a closed validator as the launch page says, and i
     diseq('genesis', '--closed', '--chain', 'harbour', '--validator', record),
   )
   diseq('init', '--home', home, '--genesis', genesis)
-  const token = saved('app.token', diseq('accounts', 'add', 'anna', '--home', home))
+  const token = saved('app.token', diseq('accounts', 'add', 'anna', '--of', 'self', '--home', home))
 
   engine('build', '--tag', 'diseq-test-tarball', '-f', join(installed, 'config/docker/Dockerfile'), installed)
   run('chown', ['-R', '1000:1000', home])

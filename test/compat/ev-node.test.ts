@@ -33,7 +33,7 @@ async function launchNetwork(t: TestContext, powers: readonly number[]): Promise
   })
   const namespaces = ['demo-txs', 'demo-headers', 'demo-data'].map((name) => `${namespaceOf(name)}*`)
   for (const { home, name } of network.nodes) {
-    const demo = { ...tokensOf(name), namespaces, read: 'own' }
+    const demo = { owner: 'self', ...tokensOf(name), namespaces, read: 'own' }
     writeFileSync(homePaths(home).accounts, JSON.stringify({ ...closed, accounts: { demo } }))
   }
   return network

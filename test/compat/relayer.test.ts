@@ -85,7 +85,7 @@ async function setUp(t: TestContext) {
     environment: () => ({ NODE_OPTIONS: importShortEras }),
   })
   for (const node of network.nodes) {
-    const anna = { ...tokensOf(node.name), namespaces: ['anna/*'], read: 'own' }
+    const anna = { owner: 'self', ...tokensOf(node.name), namespaces: ['anna/*'], read: 'own' }
     writeFileSync(homePaths(node.home).accounts, JSON.stringify({ ...closed, accounts: { anna } }))
     await node.start()
   }

@@ -21,8 +21,8 @@ test('an operator sees who has access, and ends it', async (t) => {
   const network = await TestNetwork.make(t, { powers: [3, 1], environment })
   const [anna, ben] = [network.node(0), network.node(1)]
   const benId = ben.p2pAddress.split('/').at(-1) ?? ''
-  const app = await run(anna, 'accounts add app --read all --namespace app/*')
-  const monitor = bearer(await run(anna, 'accounts add prometheus --monitor'))
+  const app = await run(anna, 'accounts add app --read all --namespace app/* --of self')
+  const monitor = bearer(await run(anna, 'accounts add prometheus --monitor --of self'))
   const shows = (row: RegExp) => waitFor(`a row like ${row}`, async () => row.test(await run(anna, 'access')))
   const isAlarmed = async () => (await anna.get('/v1/status', monitor)).text.includes('DiseqDuplicatePeer')
   const connected = /^node1 +all +all +validator +now +127\.0\.0\.1 +12D3/m
@@ -46,7 +46,7 @@ test('an operator sees who has access, and ends it', async (t) => {
       assert.equal((await anna.get(`/v1/${path}`, monitor)).status, 403, path)
     assert.doesNotMatch((await anna.get(`/v1/messages/${id}`, monitor)).text, /"data"|app\/a/)
     assert.equal((await anna.post('/v1/messages', message, monitor)).status, 403)
-    await shows(/^prometheus +metrics +none +1 token +\d.* 127\.0\.0\.1$/m)
+    await shows(/^prometheus +metrics +none +1 token, of node0 \(self\) +\d.* 127\.0\.0\.1$/m)
   })
 
   await t.test("only the home's token lists the node's access", async () => {
@@ -83,9 +83,8 @@ test('an operator sees who has access, and ends it', async (t) => {
   })
 
   await t.test('a denied validator is disconnected at once, and stays out after a restart', async () => {
-    const { code, out, err } = await diseq(['access', 'deny', 'node1', '--home', anna.home])
+    const { code, out } = await diseq(['access', 'deny', 'node1', '--home', anna.home])
     assert.deepEqual([code, out.trim()], [0, `Denied node1 (${benId}).`])
-    assert.match(err, /These still have access: account prometheus\./)
     assert.deepEqual(JSON.parse((await anna.get('/v1/peers', monitor)).text).peers, [])
     assert.equal(await isAlarmed(), false)
     await anna.stop()

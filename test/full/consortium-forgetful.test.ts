@@ -56,31 +56,26 @@ test('a company forgets a step of a change of members', {
     await consortium.take(forgetting('cleo', 'validators sign', steps))
   })
 
-  await consortium.chapter(t, 'a second node: Ben does not name its owner', async () => {
+  await consortium.chapter(t, 'a second node', async () => {
     await consortium.addServer('second')
     const steps = consortium.stepsOf('A second node for an application', {
       anna: 'dan',
       ben: 'ben',
       dan: 'anna',
     })
-    await consortium.take(forgetting('ben', ' --of dan', steps, ''))
+    await consortium.take(steps)
     consortium.secondOwner = 'dan'
   })
 
-  await consortium.chapter(t, "an auditor: Anna does not name the token's owner", () =>
-    consortium.take(forgetting('anna', ' --of self', consortium.stepsOf('An auditor', cast), '')),
-  )
+  await consortium.chapter(t, "an auditor: Anna does not name the token's owner", async () => {
+    await consortium.server('anna').type('diseq accounts add auditor --read-only', 'diseq: …needs an owner…')
+  })
 
-  const { peerId } = await consortium.server('second').status()
   const dansKey = consortium.server('dan').nodeSeed
   const dansId = (await consortium.server('dan').status()).peerId
-  // Ben's last backup lacks the denial, and has the entry without an owner.
+  // Ben's last backup lacks the denial.
   consortium.skipBackups('ben')
   const expelled = await dismiss(consortium, 'dan')
-  const removeSecondNode = async () => {
-    await shows('ben', `DiseqAccessUnconfirmed: …${peerId}…`)
-    await consortium.server('ben').type(`diseq access remove ${peerId}`)
-  }
 
   await consortium.chapter(t, 'an expulsion: Cleo does not deny Dan, and Ben signs late', async () => {
     const written = consortium.stepsOf('Expel a company', cast).slice(0, -1)
@@ -89,17 +84,12 @@ test('a company forgets a step of a change of members', {
     await shows('ben', 'request remove dan; awaits "diseq validators sign …" (signed by …)')
     await consortium.take(written.slice(-1).map((step) => ({ ...step, who: ['ben'] })))
     await untilRefused(dansKey, consortium.server('cleo'))
-    await removeSecondNode()
-    await shows('anna', 'DiseqAccessUnconfirmed: …account auditor')
-    await consortium.server('anna').type('diseq accounts remove auditor')
-    consortium.outside.tokens.push(consortium.server('anna').read('auditor.token'))
   })
 
-  await consortium.chapter(t, 'a lost server: Ben repeats neither the denial nor the removal', async () => {
+  await consortium.chapter(t, 'a lost server: Ben does not repeat the denial', async () => {
     await consortium.loseServer('ben')
     await consortium.take(consortium.stepsOf('A lost server', { dan: 'ben' }).slice(0, -1))
     const ben = consortium.server('ben')
-    await removeSecondNode()
     assert.doesNotMatch(ben.read('var/lib/diseq/config.yaml'), new RegExp(dansId))
     for (const server of expelled) {
       await untilRefused(server.nodeSeed, ben)

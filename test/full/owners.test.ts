@@ -39,7 +39,8 @@ test("a company's entries follow its keys and end with it", async (t) => {
   const second = await network.addFollower(ben)
   const own = bearer((await run(anna, 'accounts add app --all-namespaces --of self')).out)
   const dans = bearer((await run(ben, 'accounts add dans --all-namespaces --of node2')).out)
-  await run(ben, 'accounts add guest --read-only')
+  const atDan = bearer((await run(dan, 'accounts add app --all-namespaces --of self')).out)
+  await run(ben, 'accounts add guest --read-only --of self')
   await run(ben, `access allow ${peerIdOfHome(second.home)} --of node2`)
   await Promise.all([anna, ben, dan, second].map((node) => node.start()))
   const heightOf = async (node: NodeProcess) => (await statusOf(node)).finalHeight
@@ -88,6 +89,13 @@ test("a company's entries follow its keys and end with it", async (t) => {
     assert.deepEqual([await tokenStatus(), await accessAlarms(ben)], [200, []])
   })
 
+  await t.test('a node that denies nobody follows a denial by f + 1 voting power, and its end', async () => {
+    await run(anna, 'access deny node2')
+    await waitFor('Ben refuses the token', async () => (await tokenStatus()) === 401)
+    await run(anna, 'access allow node2')
+    await waitFor('Ben admits the token', async () => (await tokenStatus()) === 200)
+  })
+
   await t.test('status names an unfinished rotation of a token', async () => {
     const isWarned = async () =>
       (await statusOf(ben)).warnings?.some(({ code }) => code === 'old-tokens-valid') ?? false
@@ -115,22 +123,33 @@ test("a company's entries follow its keys and end with it", async (t) => {
   })
 
   let secretHeight = 0
-  await t.test('a removal ends them and their streams, and asks about the other entries', async () => {
+  await t.test('a removal ends them and their streams, and no other entry', async () => {
     const stream = await fetch(`${ben.url}/v1/stream`, { headers: dans })
     const ended = assert.rejects(stream.text())
     await run(anna, `validators submit ${(await signed('--remove node2')).files}`)
     secretHeight = await finalize('after the expulsion', ben)
     await ended
     assert.equal(await tokenStatus(), 401)
-    assert.match(
-      (await accessAlarms(ben)).join(),
-      /^DiseqAccessUnconfirmed: node2 has left, .*: account guest$/,
-    )
-    assert.deepEqual(await accessAlarms(anna), [])
-    assert.equal((await run(ben, 'access confirm')).out, 'Confirmed account guest.\n')
-    await run(ben, 'accounts add later')
-    assert.deepEqual(await accessAlarms(ben), [])
+    assert.deepEqual([await accessAlarms(anna), await accessAlarms(ben)], [[], []])
+    await shows(ben, 'access', /^guest +all +none/m)
   })
+
+  await t.test(
+    "the removed validator's own clients neither read nor write, also after its restart",
+    async () => {
+      await shows(dan, 'status', /can be shut down/)
+      for (const isRestarted of [false, true]) {
+        if (isRestarted) await dan.stop().then(() => dan.start())
+        const replies = [
+          await dan.get(`/v1/blocks/${secretHeight}`, atDan),
+          await dan.post('/v1/messages', { data: btoa('late') }, atDan),
+        ]
+        for (const { status, text } of replies)
+          assert.deepEqual([status, /validator has been removed/.test(text)], [503, true], text)
+        assert.equal((await dan.get('/v1/status', atDan)).status, 200)
+      }
+    },
+  )
 
   await t.test('a later company of the same name does not inherit them', async () => {
     await joinWithNewKeys('')
@@ -166,7 +185,7 @@ test("a company's entries follow its keys and end with it", async (t) => {
     rmSync(ben.home, { recursive: true })
     assert.match(
       (await run(ben, `restore ${operators.path('nightly')}`)).out,
-      /listed +of node2\n.*dans +of node2\n.*guest +no owner/,
+      /listed +of node2\n.*dans +of node2\n.*guest +of node1/,
     )
     await shows(ben, 'access', /allowlist, of node2.*^account dans +restored from a backup/ms)
     await run(ben, 'access confirm')
@@ -183,7 +202,7 @@ test("a company's entries follow its keys and end with it", async (t) => {
     await finalize('after the restore', ben)
     await shows(ben, 'access', /^- +none +none +allowlist, of node2 \(left\)/m)
     assert.equal(await tokenStatus(), 401)
-    assert.match((await accessAlarms(ben)).join(), /account guest$/)
+    assert.deepEqual(await accessAlarms(ben), [])
     assert.ok((await heightOf(second)) < secretHeight)
   })
 })

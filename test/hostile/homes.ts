@@ -60,7 +60,7 @@ export class Homes {
     writeKeys(home, this.#keysOf(node))
     makeHome({ home, genesis: this.genesis, config })
     if (signer !== undefined) rmSync(paths.votingSeed)
-    const accounts = { [clientAccount]: { read: 'all', ...tokensOf(clientAccount) } }
+    const accounts = { [clientAccount]: { owner: 'self', read: 'all', ...tokensOf(clientAccount) } }
     const anonymousClients = { ...closed.anonymousClients, read: 'none' }
     if (isClosed) writeFileSync(paths.accounts, JSON.stringify({ ...closed, anonymousClients, accounts }))
   }
@@ -90,10 +90,13 @@ export class Homes {
   /** Validators need no entry on an allowlist. Sentries do, also so that what they relay needs no account. */
   #guardsOf(node: number): Partial<NodeConfig> {
     const deployment = this.#deployment
-    const sentries = nodesIn(deployment).filter((peer) => peer >= deployment.validators && peer !== node)
-    const allowlist = [...sentries.map((peer) => this.peerIdOf(peer)), publicKeysOf(this.listenerKeys).peerId]
-    const isHidden = sentriesOf(deployment, node) !== undefined
-    return isHidden ? {} : { allowlist }
+    const own = sentriesOf(deployment, node)
+    const sentries =
+      own ?? nodesIn(deployment).filter((peer) => peer >= deployment.validators && peer !== node)
+    const listener = own === undefined ? [publicKeysOf(this.listenerKeys).peerId] : []
+    return {
+      allowlist: [...sentries.map((peer) => this.peerIdOf(peer)), ...listener].map((id) => `${id}@self`),
+    }
   }
 
   #keysOf(node: number): NodeKeys {

@@ -25,7 +25,7 @@ test('a validator runs in a container as the manual says', { skip: lackForSandbo
   await docker.until(signs)
   assert.match(await docker.run(`${inNode} diseq status`), /^guards +closed/m)
   assert.match((await docker.try('diseq send --wait anonymous')).output, /token/)
-  await docker.run(`${inNode} diseq accounts add app --read all --bytes-per-day 1GB > app.token`)
+  await docker.run(`${inNode} diseq accounts add app --read all --bytes-per-day 1GB --of self > app.token`)
   const endLoad = startLoad(t, docker, url)
 
   await t.test('it is restarted after a crash, and reports its health', async () => {

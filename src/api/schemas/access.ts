@@ -8,6 +8,7 @@ const sighting = { host: text, time: timeMs }
 const seen = listOf(objectOf(sighting), { description: 'Its last four addresses, newest first.' })
 const rights = { reads: listOf(text), writes: listOf(text) }
 const validator = objectOf({ name: text, peerId: text })
+const entry = objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text })
 const owner = nullable({
   ...objectOf({ name: nullable(text), peerId: nullable(text), state: { type: 'string', enum: ownerStates } }),
   type: 'object',
@@ -22,13 +23,8 @@ export const accessSchema = objectOf<AccessView>({
   deniedCompanies: listOf(objectOf({ name: text, keys: listOf(text) }), {
     description: 'Validators that are denied by name, each with all the keys that it has had.',
   }),
-  unowned: listOf(
-    objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text, isConfirmed: flag }),
-    {
-      description: 'Listed peers and accounts without an owner.',
-    },
-  ),
-  restored: listOf(objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text }), {
+  unowned: listOf(entry, { description: 'Entries without an owner, which a closed node refuses.' }),
+  restored: listOf(entry, {
     description: 'Entries from a restored backup, which are refused until they are confirmed.',
   }),
   requests: listOf(

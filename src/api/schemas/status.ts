@@ -240,6 +240,7 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       { validators: u32, listedPeers: u32 },
       { description: 'Present only if it is permissioned.' },
     ),
+    deniedNames: listOf(text, { description: 'Present only if it denies validators by name.' }),
     pool: objectOf({ messageCount: u32, sizeBytes: integer, maxBytes: integer }),
     memory: objectOf<views.MemoryView>(
       { usedBytes: integer, limitBytes: integer },
@@ -286,6 +287,7 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       'disk',
       'backup',
       'allows',
+      'deniedNames',
       'memory',
       'synchrony',
     ],

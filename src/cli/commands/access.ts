@@ -1,14 +1,13 @@
 // `diseq access`: shows who can read or write through a node, and edits its allowlist and denylist.
 import type { Command } from 'commander'
-import type { Entry } from '../../node/accounts/confirmed-entries.ts'
-import type { AccessView } from '../../node/api/access-view.ts'
+import type { AccessView, EntryView } from '../../node/api/access-view.ts'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeOption } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { until } from '../file-edits.ts'
 import { formatText } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 import { askNodeOfHome } from '../home-node.ts'
-import { ownerOption, recordConfirmed, releaseHeld } from '../owners.ts'
+import { ownerOption, releaseHeld } from '../owners.ts'
 import { change, type EditOptions, edits } from './access/edits.ts'
 import { accessReport } from './access/report.ts'
 import { currentView, type Place, runningView, storedNote } from './access/view.ts'
@@ -38,10 +37,7 @@ export function addAccessCommand(program: Command, context: Context): void {
       .action((words: string[], options: EditOptions) => change(edit, words, options, context))
     if (edit === edits.allow) added.addOption(ownerOption())
   }
-  command(
-    'confirm',
-    'confirm the peers and accounts of a restored backup, or those without an owner after a validator has left',
-  )
+  command('confirm', 'admit the peers, tokens and anonymous rights of a restored backup')
     .argument('[entries...]', 'peer ids and names of accounts (default: all)')
     .action((words: string[], options: Options) => confirm(words, options, context))
 }
@@ -49,34 +45,20 @@ export function addAccessCommand(program: Command, context: Context): void {
 async function confirm(words: readonly string[], options: Options, { terminal }: Context): Promise<void> {
   requireHome(options.home)
   const { view, isRunning } = await currentView(options)
-  const named = (word: string) => entriesNamed(word, view)
-  const entries = distinct(words.length === 0 ? awaiting(view) : words.flatMap(named))
-  recordConfirmed(options.home, entries, view.setNumber)
+  const entries =
+    words.length === 0 ? view.restored : [...new Set(words.flatMap((word) => entriesNamed(word, view)))]
   releaseHeld(options.home, words.length === 0 ? 'all' : entries)
-  const isOpen = ({ kind, id }: Entry) => entries.some((entry) => entry.kind === kind && entry.id === id)
-  if (isRunning && !(await until(async () => !awaiting(await runningView(options)).some(isOpen))))
-    throw new Failure(
-      'the node has not applied the confirmation; another validator may have left meanwhile, so check "diseq access"',
-    )
-  if (options.json)
-    return terminal.print(JSON.stringify({ confirmed: entries.map(({ kind, id }) => ({ kind, id })) }))
+  const isNamed = ({ kind, id }: EntryView) => entries.some((entry) => entry.kind === kind && entry.id === id)
+  if (isRunning && !(await until(async () => !(await runningView(options)).restored.some(isNamed))))
+    throw new Failure('the node has not applied the confirmation; "diseq status" says why')
+  if (options.json) return terminal.print(JSON.stringify({ confirmed: entries }))
   for (const { kind, id } of entries) terminal.print(formatText(`Confirmed ${kind} ${id}.`))
   if (entries.length === 0) terminal.print('No entry needs a confirmation.')
   if (!isRunning) terminal.note(storedNote(options.home))
 }
 
-function awaiting({ restored, unowned }: AccessView): Entry[] {
-  return [...restored, ...unowned.filter(({ isConfirmed }) => !isConfirmed)]
-}
-
-function distinct(entries: readonly Entry[]): Entry[] {
-  return [...new Map(entries.map((entry) => [`${entry.kind} ${entry.id}`, entry])).values()]
-}
-
-function entriesNamed(word: string, { restored, unowned }: AccessView): Entry[] {
-  const named = [...restored, ...unowned].filter(({ id }) => id === word.trim())
+function entriesNamed(word: string, { restored }: AccessView): EntryView[] {
+  const named = restored.filter(({ id }) => id === word.trim())
   if (named.length > 0) return named
-  throw new UsageError(
-    `nothing was changed, because "diseq access" shows no entry ${word} without an owner or from a backup`,
-  )
+  throw new UsageError(`nothing was changed, because "diseq access" shows no entry ${word} from a backup`)
 }

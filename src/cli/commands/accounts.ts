@@ -5,6 +5,7 @@ import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../
 import { checkAccessSettings, requireAnonymousEntries } from '../../home/access-checks.ts'
 import { accountsOfHome, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
 import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
+import { loadSettings } from '../../home/config.ts'
 import { permissioningOf } from '../../home/guard-rules.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
@@ -19,7 +20,7 @@ import {
   requireExactChange,
 } from './accounts/entry-edits.ts'
 import { type Change, type EditOptions, edit, type Target, targetOf } from './accounts/file-edit.ts'
-import { confirmation, ownerNames, ownerOf, requireRemovable } from './accounts/ownership.ts'
+import { ownerNames, ownerOf, requireRemovable } from './accounts/ownership.ts'
 import { patternText, requireNamedRights, rightsText } from './accounts/rights.ts'
 
 interface Options extends CommonOptions {
@@ -153,9 +154,7 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
   const token = peers === undefined ? newToken() : undefined
   const target = targetOf(options, terminal)
   const isNew = !isThere(target.path)
-  const home = target.kind === 'of-home' ? target.home : undefined
-  const owner = await ownerOf(options.of, home, terminal)
-  const confirm = owner ? undefined : await confirmation(home, name)
+  const owner = await ownerOf(name, options.of, target, terminal)
   let rights = ''
   const change: Change = (document, before) => {
     if (Object.hasOwn(before.accounts ?? {}, name))
@@ -183,7 +182,6 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
         target.kind === 'of-home' ? target.settings.config : undefined,
       )
       rights = rightsText(name, entriesOf(after).get(name) ?? {})
-      confirm?.()
     }
   }
   await edit(target, terminal, change, { newFile: options.newFile, isGrant: true })
@@ -215,7 +213,7 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
     burstBytes: burstBytes === 'default' || (isUnlimited && burstBytes === undefined) ? null : burstBytes,
     namespaces: namespacesOf(options),
     read,
-    owner: await ownerOf(options.of, target.kind === 'of-home' ? target.home : undefined, context.terminal),
+    owner: options.of === undefined ? undefined : await ownerOf(name, options.of, target, context.terminal),
     ...(options.monitor ? monitorTerms : {}),
   }
   if (Object.values(changes).every((value) => value === undefined))
@@ -316,7 +314,9 @@ async function list(options: Options, { terminal }: Context): Promise<void> {
     target.kind === 'apart'
       ? readAccountsFile(readTextFile(target.path), target.path)
       : effectiveAccounts(accountsOfHome(target.home, target.settings) ?? {}, target.settings.config)
-  if (target.kind === 'of-home') checkAccessSettings(target.home, target.settings)
+  // With this shell's variables, so that an operator can check those of the service before an upgrade.
+  if (target.kind === 'of-home')
+    checkAccessSettings(target.home, loadSettings({ home: target.home, env: terminal.env }))
   const entries = entriesOf(file).set('anonymousPeers', { ...file.anonymousPeers, read: 'all' })
   const rows = [...entries].map(([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
     name,

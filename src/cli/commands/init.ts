@@ -120,7 +120,9 @@ function initHome(
     terminal.print('This node is closed: it admits only validators, listed peers and clients with a token.')
     if (validatorIndex === undefined)
       terminal.print(`Unless it is a validator, a validator's operator must put ${peerId} on the allowlist.`)
-    terminal.print(`Create a token with: ${commandFor('accounts add NAME --home', home, terminal.env)}`)
+    terminal.print(
+      `Create a token with: ${commandFor('accounts add NAME --of self --home', home, terminal.env)}`,
+    )
   }
   terminal.print(`Start it with: ${commandFor('start --home', home, terminal.env)}`)
   warn()

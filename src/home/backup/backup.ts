@@ -13,6 +13,7 @@ import {
 import { asOwner, reachable } from '../../storage/identity.ts'
 import { exists, realPathOf, replaceFileSync } from '../../storage/whole-file.ts'
 import type { Genesis, Validator } from '../../types/index.ts'
+import { isFromEarlierRelease } from '../access-checks.ts'
 import { accountsOfHome } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, type Settings } from '../config.ts'
@@ -99,7 +100,15 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
     refuseHalfRestored(home)
     const files = await hashFiles(draft)
     const chain = { ...(database && { database }), ...(blockAges.length > 0 && { blockAges }) }
-    return { type: backupType, time, ...origin, ...chain, ...secrets, files }
+    return {
+      type: backupType,
+      time,
+      ...origin,
+      ...chain,
+      ...secrets,
+      isUpgraded: !isFromEarlierRelease(home),
+      files,
+    }
   })
 }
 

@@ -54,6 +54,8 @@ export interface Contents {
   readonly blockAges?: readonly number[]
   /** The text of the home's `denials.json`. As a file, it would make 0.8.0 refuse the backup. */
   readonly denials?: string
+  /** Whether its settings need no upgrade step. Release 0.9.0 and earlier do not say. */
+  readonly isUpgraded?: boolean
   /** SHA-256 by name. */
   readonly files: Readonly<Record<string, string>>
 }

@@ -33,6 +33,8 @@ export interface Restoring {
   readonly home: string
   /** The accounts file that the node's service names in a variable, which overrides the home's settings. */
   readonly accountsFile?: string | undefined
+  /** The peers that the service's restored variables admit. */
+  readonly listedPeers?: readonly string[]
   readonly contents: Contents
   readonly genesis: Genesis
   readonly owner: Owner | undefined

@@ -24,7 +24,7 @@ import {
 } from '../../storage/whole-file.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
-import { markUpgraded } from '../access-checks.ts'
+import { isFromEarlierRelease, listedPeersOf, markUpgraded } from '../access-checks.ts'
 import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, loadConfig, readConfigFile } from '../config.ts'
@@ -71,7 +71,7 @@ export interface Restored {
   readonly missingAccountsFile: string | undefined
 }
 
-type Options = Pick<Restoring, 'directory' | 'home' | 'accountsFile' | 'onProgress'>
+type Options = Pick<Restoring, 'directory' | 'home' | 'accountsFile' | 'listedPeers' | 'onProgress'>
 
 /** @throws HomeError, StorageError or the system error. */
 export async function restore(options: Options): Promise<Restored> {
@@ -100,6 +100,8 @@ async function restoreFrom(options: Options): Promise<Restored> {
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
   if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(directory, home, contents)
+  // A backup without keys brings no access settings, and a home keeps its own.
+  const needsUpgrade = isFromEarlierRelease(home) || (contents.source !== undefined && !contents.isUpgraded)
   const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
 
@@ -125,9 +127,9 @@ async function restoreFrom(options: Options): Promise<Restored> {
     unmark = undefined
     await updateContacts(restoring)
     if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
+    if (!needsUpgrade) withRightsFor(home, markUpgraded)
     if (!isUpdate) holdAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
-    if (!isUpdate) withRightsFor(home, markUpgraded)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) withRightsFor(home, (own) => writeKeys(own, randomKeys()))
     const missingAccountsFile =
@@ -229,17 +231,17 @@ async function recover(
 /** Records the tokens and peers that the restore is about to bring back. A file that the node has kept brings back nothing, but
  *  an accounts file that a service or a restored config.yaml names may have come from the same snapshot. */
 function holdAccess(restoring: Restoring): void {
-  const { directory, home, contents, accountsFile } = restoring
+  const { directory, home, contents, accountsFile, listedPeers = [] } = restoring
   const [from, to] = [homePaths(directory), homePaths(home)]
   const hasKeptConfig = exists(to.config)
   const hasKeptAccounts = () =>
     hasKeptConfig && !accountsFile && exists(accountsPathOf(home, loadConfig({ home, env: {} })))
   const revivesConfig = 'config.yaml' in contents.files && !hasKeptConfig
-  const { allowlist = [] } = revivesConfig ? readConfigFile(readTextFile(from.config), from.config) : {}
+  const config = revivesConfig ? readConfigFile(readTextFile(from.config), from.config) : {}
   const revivesAccounts = 'accounts.yaml' in contents.files && !quietly(hasKeptAccounts)
   const accounts = revivesAccounts ? accountsIn(directory) : undefined
-  const held = heldAccessOf(accounts, allowlist)
-  if (Object.keys(held).length === 0) return
+  const held = heldAccessOf(accounts, [...listedPeersOf(config), ...listedPeers])
+  if (accounts === undefined && Object.keys(held).length === 0) return
   withRightsFor(to.heldAccess, (own) =>
     replaceFileSync(own, heldAccessText({ ...readHeldAccess(own), ...held })),
   )

@@ -50,7 +50,6 @@ export class AccountsWatch {
     parts.add(() => this.tokenWritten.then(() => rm(paths.token, { force: true })))
     const loadHeld = () => {
       accounts.held = heldCredentials(paths.heldAccess)
-      accounts.recheck()
     }
     parts.add(new FileWatch(paths.heldAccess, loadHeld).start())
     loadHeld()
@@ -102,7 +101,12 @@ export class AccountsWatch {
     const file = effectiveAccounts(written, config)
     const anonymous = [written.anonymousClients, written.anonymousPeers]
     this.#isOverruled = closesAccounts(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
-    const own = { tokens: [tokenHashOf(this.#token)], namespaces: [requestsNamespace], read: 'all' } as const
+    const own = {
+      owner: 'self',
+      tokens: [tokenHashOf(this.#token)],
+      namespaces: [requestsNamespace],
+      read: 'all',
+    } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
     this.#recordGuards()
     this.#writeToken()

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Accounts } from '../../accounts/index.ts'
 import { newAccountsText, readAccountsFile } from '../../home/accounts-file.ts'
 import { checkpointIn } from '../../home/checkpoint.ts'
-import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
+import { effectiveAccounts, isClosedNode } from '../../home/closed.ts'
 import { accountsPathOf, loadSettings } from '../../home/config.ts'
 import { readDenials } from '../../home/denials-file.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
@@ -20,7 +20,6 @@ import { readStoredSets } from '../../storage/index.ts'
 import type { Genesis } from '../../types/index.ts'
 import { type AccessView, accessView } from '../api/access-view.ts'
 import { announcedDenials } from './announced-denials.ts'
-import { ConfirmedEntries } from './confirmed-entries.ts'
 import { IncomingValidators } from './incoming-validators.ts'
 import { LastSeen } from './last-seen.ts'
 import { openRequestsOf, readSavedRequests } from './open-requests.ts'
@@ -61,10 +60,11 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const incoming = new IncomingValidators(paths.incoming, { genesis, sets, nowMs: Date.now })
   const { allowlist, denylist, persistentPeers, privatePeerIds } = config
   const isPermissioned = config.permissioned === 'on'
+  const self = peerIdOfHome(home)
   const policy = {
-    ...{ allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
+    ...{ self, allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
     isPermissionedByAccounts: permissioningOf(settings) === 'by-accounts',
-    isClosed: isPermissioned && closesAccounts(config),
+    isClosed: isClosedNode(config),
     incoming: () => [...incoming.open.keys()],
     signed: () => incoming.requests,
     denials: readDenials(paths.denials),
@@ -74,20 +74,13 @@ export async function storedAccess(home: string): Promise<AccessView> {
   accounts.stateOfOwner = (owner) => access.stateOfOwner(owner)
   const lastSeen = new LastSeen(paths.lastSeen, { warn: () => undefined })
   await lastSeen.load()
-  const network = {
-    peerId: peerIdOfHome(home),
-    access,
-    guards: access.guards,
-    connections: () => [],
-    refused: () => [],
-  }
+  const network = { peerId: self, access, guards: access.guards, connections: () => [], refused: () => [] }
   const accessRecord = { lastSeen, tokens: { refusals: [] } }
-  const confirmed = new ConfirmedEntries(paths.confirmed)
   const { set } = sets.newest
   const board = new RequestBoard(genesis, set)
   for (const data of readSavedRequests(paths.requests).requests.flatMap(messagesOf)) board.add(data)
   const chain = { set, faultModel: genesis.faultModel, finalHeight: 0, time: Date.now() }
   const requests = openRequestsOf(board.applicable, incoming.requests, chain, access)
-  const sources = { network, sets, accounts, accessRecord, incoming, confirmed }
+  const sources = { network, sets, accounts, accessRecord, incoming }
   return accessView({ ...sources, requests, hasAllRequests: false }, chain.time)
 }

@@ -13,19 +13,18 @@ import { companyKeysIn } from '../../membership/denials.ts'
 import type { Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId, TimeMs } from '../../types/index.ts'
-import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
 import type { IncomingValidators } from '../accounts/incoming-validators.ts'
 import type { LastSeen } from '../accounts/last-seen.ts'
 import { shownHashLength, type TokenLog } from '../accounts/token-log.ts'
-import { restoredEntries, unownedEntries } from '../health/unowned.ts'
+import { restoredEntries, unownedEntries } from '../health/refused-entries.ts'
 
 export type {
   AccessView,
+  EntryView,
   OpenRequestView,
   OwnerView,
   RightsView,
   SightingView,
-  UnownedView,
 } from '../../api/index.ts'
 
 interface Sources extends Pick<AccessView, 'requests' | 'hasAllRequests'> {
@@ -34,7 +33,6 @@ interface Sources extends Pick<AccessView, 'requests' | 'hasAllRequests'> {
   readonly accounts: Accounts
   readonly accessRecord: { readonly lastSeen: LastSeen; readonly tokens: Pick<TokenLog, 'refusals'> }
   readonly incoming: Pick<IncomingValidators, 'open'>
-  readonly confirmed: Pick<ConfirmedEntries, 'setNumberOf'>
 }
 type PeerView = AccessView['peers'][number]
 
@@ -168,7 +166,8 @@ function accountsWithTokens(sources: Sources): AccessView['accounts'] {
     if (name === homeAccount || tokens.length === 0) return []
     const { reads, writes } = rightsOf(terms)
     const owner = ownerView(terms.owner, sources)
-    const isAdmitted = admitsEntry(owner?.state) && !tokens.every((hash) => accounts.held.has(hash))
+    const isAdmitted =
+      admitsEntry(accounts.stateOfOwner(terms.owner)) && !tokens.every((hash) => accounts.held.has(hash))
     return {
       name,
       ...(isAdmitted ? { reads: [...new Set([...reads, ...ofAnybody])], writes } : nothing),

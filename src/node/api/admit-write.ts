@@ -1,6 +1,7 @@
 // Decides whether the node takes a write. Every route that submits messages passes through here.
 import type { Accounts } from '../../accounts/index.ts'
 import { type ApiPorts, isLoopback, type Submission, type SubmitRefusal } from '../../api/index.ts'
+import { requestsNamespace } from '../../membership/board.ts'
 import type { ChainReplica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
@@ -30,8 +31,14 @@ interface NodeState extends Required<Pick<ApiPorts, 'messageStates' | 'isNearTip
   readonly syncStatus: () => SyncStatus
 }
 
+const removed: SubmitRefusal = {
+  kind: 'refused',
+  code: 'no-validator',
+  reason: "this node's validator has been removed; send messages to another node",
+}
+
 /** Returns the port for submissions. A write gets the first of these refusals that applies:
- *  1. no peer has the node's next block;
+ *  1. the node's validator has been removed, or no peer has the node's next block;
  *  2. the node lacks a block that its validator has signed;
  *  3. no validator accepts the node's batches;
  *  4. its disk has stalled, also while the write is in progress;
@@ -59,6 +66,9 @@ export function admitWrites(
   // A write that outlasts a stall is still stored, so it is charged inside the wait for the disk.
   const chargeAndStore = chargeWrites({ submitMessages: store, messageStates }, accounts, replica.head)
   return (messages, context) => {
+    // A removed validator can still sign a request that lets it return.
+    if (accounts.isOutgoing && messages.some(({ namespace }) => namespace !== requestsNamespace))
+      return Promise.resolve(removed)
     const refusal = stranding.refusal ?? lost.refusal ?? writeWatch.refusal
     if (refusal !== undefined) return Promise.resolve(refusal)
     return stall.unlessStalled(() => chargeAndStore(messages, context))

@@ -43,7 +43,7 @@ import {
 } from '../health/permissions-view.ts'
 import { ProofMaker } from '../proofs/proof-maker.ts'
 import { Stranding } from '../health/stranding.ts'
-import { unownedWarnings } from '../health/unowned.ts'
+import { entryWarnings } from '../health/refused-entries.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
@@ -225,7 +225,7 @@ function watchGrowth(
 
 function warningsOf(
   { genesis, role }: OpenHome,
-  { replica, network, clocks, synchrony, accounts, confirmed, changeRequests }: OpenChain & RequestPorts,
+  { replica, network, clocks, synchrony, accounts, changeRequests }: OpenChain & RequestPorts,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
@@ -234,7 +234,7 @@ function warningsOf(
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis time in the future pushes all block times into the future too.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0) ?? role.clockWarning?.()
-  const sources = { network, accounts, confirmed, sets: replica.sets }
+  const sources = { network, accounts, sets: replica.sets }
   const isGuarded = accounts.file !== undefined && replica.validator !== undefined
   const ofAccounts = network.guards.isClosed
     ? closedWarnings(sources)
@@ -246,7 +246,7 @@ function warningsOf(
     ...permissionWarnings(sources, isReady),
     ...denialWarnings(sources, changeRequests.open()),
     ...changeRequests.warnings(),
-    ...unownedWarnings(sources),
+    ...entryWarnings(sources),
     ...ofAccounts,
   ]
   const ofDelays = synchrony?.warnings() ?? []

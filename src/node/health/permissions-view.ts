@@ -15,15 +15,20 @@ const namedMax = 3
 /** This advice does not suggest a peer that the node has refused, because any outsider can be such a peer, and any client
  *  can read the advice. */
 const allowAdvice =
-  'get a current validator\'s peer id from its operator and run "diseq access allow ID"; if it does not connect, add its address to bootstrap'
+  'get a current validator\'s peer id from its operator and run "diseq access allow ID --of self"; if it does not connect, add its address to bootstrap'
 
-export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 'permissioned' | 'allows'> {
+export function permissionsStatus({
+  network,
+  sets,
+}: Sources): Pick<StatusView, 'permissioned' | 'allows' | 'deniedNames'> {
+  const deniedNames = network.access.deniedCompanies.flatMap(({ name }) => name || [])
+  const denials = deniedNames.length > 0 && { deniedNames }
   const permissions = network.permissions()
-  if (permissions === undefined) return { permissioned: false }
+  if (permissions === undefined) return { permissioned: false, ...denials }
   const { newest } = sets.validatorPeers
   const listedPeers = [...permissions.listed].filter((peer) => !newest.has(peer)).length
   const validators = [...newest].filter((peer) => !network.access.isDenied(peer)).length
-  return { permissioned: true, allows: { validators, listedPeers } }
+  return { permissioned: true, allows: { validators, listedPeers }, ...denials }
 }
 
 export function guardsView(guards: Guards | undefined): StatusView['guards'] {
@@ -95,7 +100,7 @@ export function denialWarnings(
 ): WarningView[] {
   const isDenied = (peer: PeerId) => peer !== network.peerId && network.access.isDenied(peer)
   const denied = [...sets.validatorPeers.newest].filter(isDenied)
-  const missed = network.access.missedDenials.filter((peer) => peer !== network.peerId)
+  const missed = network.access.missedDenials
   const reasons = [
     missed.length === 0
       ? undefined

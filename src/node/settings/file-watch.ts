@@ -89,7 +89,7 @@ function mountSourceOf(path: string): string | undefined {
 }
 
 /** Differs after each change of the file. */
-export function versionOf(path: string): string {
+function versionOf(path: string): string {
   const stats = statsOf(path)
   return stats === undefined
     ? 'missing'

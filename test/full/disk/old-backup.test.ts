@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { checkHome } from '../../../src/check/check.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
-import { succeeds } from '../../support/backups.ts'
+import { refuses, succeeds } from '../../support/backups.ts'
 import { commandFile } from '../../support/command.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { unpackFiles } from '../../support/packed-files.ts'
@@ -21,6 +21,8 @@ test('a backup of release 0.7.0 restores a closed node with its keys, token, blo
   const home = tempDir(t)
   await succeeds('restore', unpackFiles(t, files), '--home', home)
   assert.deepEqual(await checkHome({ home }), { problems: [], height })
+  await refuses(/"diseq accounts set anna --of OWNER"/, 'accounts', 'list', '--home', home)
+  await succeeds('accounts', 'set', 'anna', '--of', 'self', '--home', home)
 
   const port = await freePorts(2)
   const addresses = ['--http', `127.0.0.1:${port}`, '--p2p', `/ip4/127.0.0.1/tcp/${port + 1}`]

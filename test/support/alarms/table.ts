@@ -351,7 +351,8 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
     const network = await TestNetwork.make(t, { powers: [3, 1], chainId: 'e2e--closed' })
     const anna = network.node(0)
     writeFileSync(homePaths(anna.home).accounts, 'anonymousClients: { read: all }\n')
-    const [token] = /diseq_\S+/.exec(await succeeds('accounts', 'add', 'guest', '--home', anna.home)) ?? []
+    const [token] =
+      /diseq_\S+/.exec(await succeeds('accounts', 'add', 'guest', '--of', 'self', '--home', anna.home)) ?? []
     await anna.start()
     await waitForReady(anna.url)
     // A change request needs a block, which the operator's token may not create.
@@ -395,8 +396,9 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
         const request = await operators.propose(anna, '--remove', 'node1')
         const { code, err } = await operators.submit(request, await operators.sign(request, [anna]), anna)
         assert.equal(code, 0, err)
+        appendFileSync(homePaths(anna.home).accounts, '  handwritten: { read: all }\n')
       },
-      says: /node1 has left, .* account guest$/,
+      says: /until they have an owner: account handwritten$/,
     },
   ],
 }

@@ -66,33 +66,57 @@ test('a stopped home shows its entries with their owners, and takes names', asyn
   assert.deepEqual(config().allowlist, [`${peer}@${idOf('node1')}`])
   await run('accounts add theirs --of node1')
   await run('accounts add ours --of node0')
-  await run('accounts add guest')
+  await run('accounts add guest --of self')
   const shown = await run('access')
   assert.match(shown, new RegExp(`^- +all +all +allowlist, of node1 +never +${peer}$`, 'm'))
-  assert.match(
-    shown,
-    /1 token, of node1 .*1 token, of node0 \(self\) .*^account guest +no owner$.*is not running/ms,
-  )
+  assert.match(shown, /1 token, of node1 .*1 token, of node0 \(self\) .*is not running/ms)
   assert.match(await run('accounts list'), /1 token, of node1$.*1 token, of self$/ms)
-  assert.match(
-    await run('access deny node1'),
-    /refused with their owner: peer 12D3\w+, account theirs\.\n.*: account guest\./,
-  )
+  assert.match(await run('access deny node1'), /refused with their owner: peer 12D3\w+, account theirs\.$/)
   assert.match(await run('access'), /^theirs +none +none +1 token, of node1 \(denied\)/m)
-  await run(`access allow ${peer} --of none`)
-  await run('accounts set theirs --of none')
-  assert.match(await run('access'), new RegExp(`^peer ${peer} +no owner\naccount theirs +no owner`, 'm'))
   await fails(`access allow ${peer} --of Node2`, /no validator of this name \(did you mean node2\?\)/)
-  await fails('access confirm ours', /no entry ours without an owner/)
+  await fails('access confirm ours', /no entry ours from a backup/)
+})
+
+test('no command gives a closed node an entry without an owner', async (t) => {
+  const { peer, run, fails, config } = aStoppedHome(t)
+  await run('accounts add app --of self')
+  for (const line of [
+    'accounts add guest',
+    'accounts set app --of none',
+    `access allow ${peer}`,
+    `access allow ${peer} --of none`,
+  ])
+    await fails(line, /needs an owner, because this node is closed/)
+  await run(`access deny ${peer}`)
+  await run(`access allow ${peer}`)
+  assert.deepEqual([config().allowlist, config().denylist], [[], []])
+})
+
+test('the check before an upgrade names every entry that needs an owner, and the commands that give it one', async (t) => {
+  const { folder, peer, idOf, run, fails } = aStoppedHome(t)
+  const paths = homePaths(join(folder, 'node0'))
+  const [sentry, hidden] = [0, 1].map(() => publicKeysOf(randomKeys()).peerId)
+  appendFileSync(
+    paths.config,
+    `allowlist: [${peer}]\npersistentPeers: [/ip4/192.0.2.1/tcp/1/p2p/${sentry}]\nprivatePeerIds: [${hidden}, ${idOf('node1')}]\n`,
+  )
+  writeFileSync(paths.accounts, 'accounts:\n  app: { read: all }\n')
+  const steps = [...[peer, sentry, hidden].map((id) => `access allow ${id}`), 'accounts set app']
+  await fails(
+    'accounts list',
+    new RegExp(`run ${steps.map((step) => `"diseq ${step} --of OWNER"`).join(', ')}`),
+  )
+  for (const step of steps) await run(`${step} --of node1`)
+  await run('accounts list')
 })
 
 test('a mistyped id is neither removed nor denied', async (t) => {
   const { peer, idOf, run, fails, config } = aStoppedHome(t)
   const mistyped = (id: string) => id.replace(/.$/, (last) => (last === 'a' ? 'b' : 'a'))
-  await run(`access allow ${peer}`)
+  await run(`access allow ${peer} --of self`)
   await fails(`access remove ${mistyped(peer)}`, new RegExp(`nothing was changed.*did you mean ${peer}`))
   await fails(`access deny ${peer} ${mistyped(idOf('node1'))}`, /did you mean node1/)
-  assert.deepEqual([config().allowlist, config().denylist], [[peer], []])
+  assert.deepEqual([config().allowlist, config().denylist], [[`${peer}@self`], []])
   assert.match(await run(`access remove ${peer}`), /^Removed/)
   assert.match(await run(`access remove ${peer}`), /^12D3\w+ is not on the allowlist/)
   assert.match(await run(`access deny ${peer}`), /did not know/)
@@ -135,13 +159,13 @@ test('a restore prints the peers and tokens that it revives', async (t) => {
   const { folder, peer, run } = aStoppedHome(t)
   const [backup, home] = [join(folder, 'backup'), join(folder, 'restored')]
   await run(`access allow ${peer} --of node1`)
-  const [token = ''] = (await run('accounts add app')).split('\n')
+  const [token = ''] = (await run('accounts add app --of node1')).split('\n')
   await run(`backup ${backup}`)
   const shown = await succeeds('restore', backup, '--home', home)
   assert.match(
     shown,
     new RegExp(
-      `peer ${peer} +listed +of node1\n +token ${tokenHashOf(token).slice(0, 8)} +account app +no owner`,
+      `peer ${peer} +listed +of node1\n +token ${tokenHashOf(token).slice(0, 8)} +account app +of node1`,
     ),
   )
 })
@@ -158,10 +182,13 @@ test("the restore of a signer's home lists no peers, and says to start the signe
 
 test('an auditor reads everything and writes nothing, and --read all alone is refused', async (t) => {
   const { run, fails } = aStoppedHome(t)
-  assert.match(await run('accounts add auditor --read-only'), /may read everything, and write nothing/)
+  assert.match(
+    await run('accounts add auditor --read-only --of self'),
+    /may read everything, and write nothing/,
+  )
   await fails('accounts add reader --read all', /add --read-only, or --namespace 'reader\/\*'/)
-  await run('accounts add reader --read all --namespace reader/*')
-  await run('accounts add narrow --read-only --namespace acme/*')
+  await run('accounts add reader --read all --namespace reader/* --of self')
+  await run('accounts add narrow --read-only --namespace acme/* --of self')
   assert.match(
     await run('access'),
     /^auditor +all +none .*^reader +all +reader\/\* .*^narrow +acme\/\* +none/ms,

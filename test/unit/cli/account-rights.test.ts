@@ -56,7 +56,7 @@ test('a node is permissioned while its accounts restrict reading, unless that is
 
 test("an earlier release's home that restricts reading must set permissioned either way", async (t) => {
   const { home, paths, run, fails } = aHome(t)
-  await run('add acme')
+  await run('add acme --of self')
   mkdirSync(paths.database)
   await run('list')
   rmSync(paths.upgraded)
@@ -75,7 +75,7 @@ test('a file with accounts must state its anonymous entries, unless the node is 
   const { paths, run, fails } = aHome(t)
   writeFileSync(
     paths.accounts,
-    'anonymousPeers: {}\naccounts:\n  acme: { read: all }\n  bolt: { read: all }\n',
+    'anonymousPeers: {}\naccounts:\n  acme: { read: all, owner: self }\n  bolt: { read: all }\n',
   )
   for (const line of ['list', 'add cleo'])
     await fails(
@@ -160,6 +160,51 @@ test("a restore admits none of the backup's tokens and listed peers until they a
 
   await succeeds('restore', backup, '--home', home)
   assert.deepEqual((await storedAccess(home)).restored, [], 'a home that has kept its files revives nothing')
+})
+
+test('a restore also holds persistent peers, private peers and anonymous rights', async (t) => {
+  const { home, paths, run } = aHome(t)
+  const [sentry, hidden] = [0, 1].map(() => publicKeysOf(randomKeys()).peerId)
+  appendFileSync(
+    paths.config,
+    `persistentPeers: [/ip4/192.0.2.1/tcp/1/p2p/${sentry}]\nprivatePeerIds: [${hidden}]\n`,
+  )
+  writeFileSync(paths.accounts, 'anonymousClients: { read: all }\nanonymousPeers: {}\n')
+  await run('list')
+  const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+  await succeeds('backup', backup, '--home', home)
+  assert.match(await succeeds('restore', backup, '--home', restored), /anonymousClients +without an account/)
+  const rights = async () => {
+    const { peers, anonymousClients, anonymousPeers } = await storedAccess(restored)
+    return [...peers, anonymousClients, anonymousPeers].map(({ reads, writes }) =>
+      [...reads, ...writes].join(),
+    )
+  }
+  assert.deepEqual(await rights(), ['', '', '', ''])
+  await succeeds('access', 'confirm', '--home', restored)
+  assert.deepEqual(await rights(), Array(4).fill('*,*'))
+})
+
+test("an earlier release's backup needs the upgrade steps, also after a checkpoint is restored on top", async (t) => {
+  const { home, run } = aHome(t)
+  await run('add acme')
+  const [backup, chain, current, earlier] = [0, 1, 2, 3].map(() => join(tempDir(t), 'directory'))
+  await succeeds('backup', backup, '--home', home)
+  await succeeds('backup', chain, '--no-keys', '--home', home)
+  await succeeds('restore', backup, '--home', current)
+  await succeeds('accounts', 'list', '--home', current)
+  writeFileSync(join(backup, 'backup.json'), contentsText({ ...contentsIn(backup), isUpgraded: undefined }))
+  await succeeds('restore', backup, '--home', earlier)
+  const isAsked = () =>
+    refuses(/"permissioned: on".*"permissioned: off"/, 'accounts', 'list', '--home', earlier)
+  await isAsked()
+  await succeeds('restore', chain, '--home', earlier)
+  await isAsked()
+  mkdirSync(homePaths(earlier).database)
+  writeFileSync(join(homePaths(earlier).database, 'CURRENT'), '')
+  assert.match(await succeeds('restore', chain, '--home', earlier), /^Updated the checkpoint/)
+  await isAsked()
+  assert.match(readFileSync(homePaths(earlier).heldAccess, 'utf8'), /account acme/)
 })
 
 test('an accounts file that 0.9.0 accepted is restored although it is ambiguous, and its tokens are held', async (t) => {

@@ -25,7 +25,7 @@ import { PeerAccess } from '../../../src/network/peers/access.ts'
 import { IncomingValidators } from '../../../src/node/accounts/incoming-validators.ts'
 import { openRequestsOf } from '../../../src/node/accounts/open-requests.ts'
 import { type AccessView, accessView } from '../../../src/node/api/access-view.ts'
-import { denialWarnings } from '../../../src/node/health/permissions-view.ts'
+import { denialWarnings, permissionsStatus } from '../../../src/node/health/permissions-view.ts'
 import { ValidatorSets } from '../../../src/replica/index.ts'
 import type { SetRequest } from '../../../src/types/index.ts'
 import { succeeds } from '../../support/backups.ts'
@@ -93,7 +93,7 @@ function aNode(
     const requests = openRequestsOf(board.applicable, incoming.requests, chain, access)
     const network = { peerId: self, access, guards: access.guards, connections: () => [], refused: () => [] }
     const accessRecord = { lastSeen: { of: () => [] }, tokens: { refusals: [] } }
-    const rest = { accounts, confirmed: { setNumberOf: () => 0 }, hasAllRequests: true }
+    const rest = { accounts, hasAllRequests: true }
     const view = accessView({ network, sets, incoming, requests, accessRecord, ...rest }, 1)
     return { incoming, access, view, alarm: denialWarnings({ network, sets }, requests)[0]?.reason ?? '' }
   }
@@ -163,6 +163,16 @@ test('a name denies no key of another name, of a later request, or beyond sets t
   }
 })
 
+test('a name denies the present validator, and no earlier company of that name', async (t) => {
+  const node = aCommandedNode(t)
+  const namesake = withEntries({ ...removal, number: 2 }, asDan(4))
+  for (const request of [removal, namesake]) node.apply(request)
+  await node.run('deny', dansName)
+  assert.deepEqual(node.denied(), [newKey])
+  node.apply(withEntries({ ...namesake, number: 3 }, asDan(5)))
+  await assert.rejects(node.run('deny', dansName), /several validators have the name/)
+})
+
 test("a signed rotation of a denied name admits nobody, and is named, but another's node keeps its access", async (t) => {
   const node = aCommandedNode(t)
   await node.sign(rotation)
@@ -188,8 +198,12 @@ test('an id denies one key, which suspends what it owns until a rotation replace
 
 test('no new key is signed for a denied name, and the refusal names the steps for a stolen key', async (t) => {
   const node = aCommandedNode(t)
-  const check = (request: SetRequest) =>
-    requireNoDeniedName(fileOf(request), { set: first, address: '' } as OwnNode)
+  const check = async (request: SetRequest) => {
+    const status = permissionsStatus({
+      network: { access: node.start().access, permissions: () => undefined },
+    })
+    requireNoDeniedName(fileOf(request), { set: first, status } as OwnNode)
+  }
   await node.run('deny', dansName)
   await assert.rejects(
     check(rotation),

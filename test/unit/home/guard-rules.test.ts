@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { guardOptions, lackingGuards } from '../../../src/home/guard-rules.ts'
 
-const page = readFileSync(new URL('../../../docs/run/permissioned.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8')
 const rows = [...page.split('## Kept guards')[1].matchAll(/^\| `(\w+)` \| (.+) \| (.+) \|$/gm)]
 const keys = rows.map(([, key]) => key)
 

@@ -56,17 +56,11 @@ test('validators without a name never succeed each other', () => {
 test('a gap between the known sets is not taken for a rotation', () => {
   const sets = setsOf('a dan1', 'a', 'a dan2')
   assert.equal(fateOf('dan1', sets.toSpliced(1, 1)), 'dan1 unknown')
-  assert.equal(successionOf(sets.toSpliced(1, 1)).lastRemoval?.leftIn, 2)
 })
 
 test('forged older sets cannot hand an entry to a validator of another name', () => {
   const sets = [...setsOf('a dan1', 'a dan2'), ...setsOf('a dan1', 'a eve', 'a eve b').slice(2)]
   assert.equal(fateOf('dan1', sets), 'dan1 left')
-})
-
-test('a rotation is no removal', () => {
-  assert.equal(successionOf(setsOf('a dan1', 'a dan2')).lastRemoval, undefined)
-  assert.equal(successionOf(setsOf('a b dan1', 'a dan1', 'a dan2')).lastRemoval?.leftIn, 1)
 })
 
 test('the order of the sets does not matter, and missing ones never give another owner', () => {

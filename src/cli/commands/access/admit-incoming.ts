@@ -48,7 +48,7 @@ export async function admitIncoming(
         `Your validator's nodes admit any incoming validators once the signature is final; "diseq access" shows them.`,
       )
     note(
-      `${node} has not admitted the incoming validators: ${(error as Error).message.replace(/\.?$/, '.')} Unless another node admits them, run "diseq access allow ID" at your node, and "diseq access remove ID" once the change is in effect.`,
+      `${node} has not admitted the incoming validators: ${(error as Error).message.replace(/\.?$/, '.')} Unless another node admits them, run "diseq access allow ID --of self" at your node, and "diseq access remove ID" once the change is in effect.`,
     )
   }
 }

@@ -1,6 +1,8 @@
 // `diseq access deny`, `allow` and `remove`.
 import { companySuffix, type Owner, splitEntry } from '../../../accounts/index.ts'
 import { ClientError } from '../../../client/index.ts'
+import { isClosedNode } from '../../../home/closed.ts'
+import { loadConfig } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home-paths.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { withoutCompanies } from '../../../membership/denials.ts'
@@ -11,7 +13,7 @@ import { until } from '../../file-edits.ts'
 import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
 import { isNodeRunning } from '../../node-liveness.ts'
-import { recordConfirmed, releaseHeld, requireNoSuccessor, resolveOwner } from '../../owners.ts'
+import { ownerRequired, releaseHeld, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
 import { markCovered, uncoverKeys } from './covered-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
@@ -27,6 +29,8 @@ interface Intent {
   readonly owner?: Owner | null | undefined
   /** The lists so far, if no node responds, so that nothing confirms the validators. */
   readonly offline?: PeerLists | undefined
+  /** Whether a new entry needs an owner. */
+  readonly isClosed: boolean
 }
 
 interface Edit {
@@ -54,11 +58,11 @@ export const edits = {
     result: 'allowed',
     sentence: (peer) => `Allowed ${peerText(peer)}.`,
     // The allowlist would outlast a validator's removal, and would lift an account's limits.
-    placesOf: ({ peerId, reasons, isCompany }, { owner, offline }) =>
+    placesOf: ({ peerId, reasons, isCompany }, { owner, offline, isClosed }) =>
       owner === undefined &&
       (isCompany ||
         reasons.includes('account') ||
-        (reasons.includes('incoming') && reasons.includes('denylist')) ||
+        ((isClosed || reasons.includes('incoming')) && reasons.includes('denylist')) ||
         (offline
           ? offline.denylist.includes(peerId) || reasons.includes('denylist')
           : reasons.includes('validator') && !reasons.includes('unconfirmed')))
@@ -98,29 +102,23 @@ export async function change(
   const registryOf = async () => ({ ...(view ?? (await storedView(home))), self })
   const owner = of === undefined ? undefined : await resolveOwner(of, registryOf, terminal)
   // Only one key of a name can be allowed at a time, as another may be stolen.
-  const named = words.flatMap((word) => peersOf(word, view, edit !== edits.allow))
+  const named = words.flatMap((word) => peersOf(word, view, edit.result))
   const peers = edit === edits.allow ? markCovered(home, named) : named
+  const intent = { owner, isClosed: edit === edits.allow && isClosedNode(loadConfig({ home, env: {} })) }
   requireNoFault(peers, edit === edits.deny ? chosenIdRemedy : '', (peer) =>
-    peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, { owner, self }),
+    peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, { ...intent, self }),
   )
   if (edit === edits.remove)
     requireNoSuccessor(
       peers.map(({ peerId }) => peerId),
       view,
     )
-  if (edit === edits.allow && !owner && view !== undefined)
-    recordConfirmed(
-      home,
-      peers.map(({ peerId }) => ({ kind: 'peer', id: peerId })),
-      view.setNumber,
-    )
-  const intent = { owner, isStopped: running === undefined }
-  const wasListed = await writeLists(home, peers, edit, intent, view)
+  const wasListed = await writeLists(home, peers, edit, { ...intent, isStopped: running === undefined }, view)
   const confirmed =
     edit === edits.allow ? peers.map(({ peerId }) => ({ kind: 'peer', id: peerId }) as const) : []
   if (confirmed.length > 0) releaseHeld(home, confirmed)
   const isDone = (each: AccessView) =>
-    isApplied(each, peers, edit, owner) &&
+    isApplied(each, peers, edit, intent) &&
     !each.restored.some(({ id }) => confirmed.some((entry) => entry.id === id))
   const applied = running && (await appliedView(options, isDone).catch(unlessSilent))
   const done = peers.filter(
@@ -130,7 +128,8 @@ export async function change(
   const after = applied ?? (await filesView())
   for (const note of view && after ? edit.notesOf(peers, view, after) : []) terminal.note(formatText(note))
   if (applied !== undefined) return
-  if (running === undefined && edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
+  if (running === undefined && edit === edits.allow && owner === undefined && !intent.isClosed)
+    terminal.note(offlineAllowNote)
   if (running !== undefined || (await isNodeRunning(home)))
     throw new Failure(
       `${homePaths(home).config} is changed, but the node does not respond, and may still apply its old lists; check with "diseq access"`,
@@ -184,7 +183,7 @@ function faultOf(
   edit: Edit,
   peer: Peer,
   view: AccessView | undefined,
-  { owner, self }: Pick<Intent, 'owner'> & { readonly self: string },
+  { owner, isClosed, self }: Intent & { readonly self: string },
 ): string | undefined {
   if (
     edit === edits.deny &&
@@ -202,8 +201,11 @@ function faultOf(
     return `has an account, whose limits the allowlist would lift; use "diseq accounts set --of"`
   const isLapsed = peer.owner?.state === 'left' && !peer.reasons.includes('validator')
   if (isLapsed && owner === undefined)
-    return `belongs to ${peer.owner.name ?? peer.owner.peerId}, who is no longer a validator; name another owner with --of, or pass --of none`
-  return undefined
+    return `belongs to ${peer.owner.name ?? peer.owner.peerId}, who is no longer a validator; name another owner with --of`
+  const isListed = edit.placesOf(peer, { owner, isClosed }).allowlist
+  const isOwned =
+    owner === undefined ? peer.owner !== null || peer.reasons.includes('validator') : owner !== null
+  return isClosed && isListed && !isOwned ? ownerRequired : undefined
 }
 
 /** Resolves with the peers that were on the allowlist. */
@@ -211,14 +213,14 @@ async function writeLists(
   home: string,
   peers: readonly Peer[],
   edit: Edit,
-  { owner, isStopped }: Pick<Intent, 'owner'> & { readonly isStopped: boolean },
+  { owner, isClosed, isStopped }: Intent & { readonly isStopped: boolean },
   view: AccessView | undefined,
 ): Promise<ReadonlySet<string>> {
   const wasListed = new Set<string>()
   await editLists(home, (before) => {
     let { allowlist, denylist } = before
     for (const peer of peers) {
-      const places = edit.placesOf(peer, { owner, offline: isStopped ? before : undefined })
+      const places = edit.placesOf(peer, { owner, isClosed, offline: isStopped ? before : undefined })
       if (places.allowlist !== undefined) allowlist = withListed(allowlist, peer, places.allowlist, owner)
       if (places.denylist === true)
         denylist = [...denylist, peer.peerId + (peer.isCompany ? companySuffix : '')]
@@ -264,7 +266,8 @@ function withoutDenials(
   )
 }
 
-function isApplied(view: AccessView, peers: readonly Peer[], edit: Edit, owner: Intent['owner']): boolean {
+function isApplied(view: AccessView, peers: readonly Peer[], edit: Edit, intent: Intent): boolean {
+  const { owner } = intent
   return peers.every((peer) => {
     if (peer.isCompany && edit !== edits.remove)
       return (
@@ -276,7 +279,7 @@ function isApplied(view: AccessView, peers: readonly Peer[], edit: Edit, owner: 
     const hasOwner =
       owner === undefined || owner === ownerNow || (owner === null && now.reasons.includes('account'))
     return (
-      hasOwner && lists.every((list) => edit.placesOf(peer, { owner })[list] !== !now.reasons.includes(list))
+      hasOwner && lists.every((list) => edit.placesOf(peer, intent)[list] !== !now.reasons.includes(list))
     )
   })
 }

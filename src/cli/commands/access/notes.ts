@@ -9,9 +9,6 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
   const validators = denied.filter(({ reasons }) => reasons.includes('validator'))
   const isKnown = ({ peerId, reasons }: Peer) =>
     reasons.length > 0 || [...before.peers, ...before.refusedPeers].some((peer) => peer.peerId === peerId)
-  const rotated = validators.filter(({ name }) =>
-    denied.some((other) => other.name === name && other.reasons.includes('former-validator')),
-  )
   const ended = entriesOf(after, denied).filter(({ owner }) => owner?.state === 'denied')
   const remaining = entriesOf(after, denied).filter(({ owner, hasAccess }) => !owner && hasAccess)
   const listOf = (entries: readonly { readonly text: string }[]) => entries.map(({ text }) => text).join(', ')
@@ -22,10 +19,6 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
     ...validators.map(
       ({ name, peerId }) =>
         `${name ?? peerId} counts as a failed validator until a change request removes it.`,
-    ),
-    ...rotated.map(
-      ({ name, peerId }) =>
-        `This includes the present keys of ${name}. If you meant only the earlier ones, run "diseq access allow ${peerId}".`,
     ),
     ...after.successors
       .filter(({ predecessor }) => denied.some(({ peerId }) => peerId === predecessor.peerId))
@@ -89,7 +82,7 @@ function whyKeptOut({ owner, reasons }: Peer): string {
   if (owner && !reasons.includes('validator'))
     return `is still refused, because its owner is ${ownerText(owner)}`
   return reasons.every((reason) => reason === 'former-validator')
-    ? 'is only released from the denial. To put it on the allowlist, repeat the command'
+    ? 'is only released from the denial. To put it on the allowlist, repeat the command with --of'
     : `has no access yet (${reasons.join(', ')}); "diseq status" says what this node waits for`
 }
 

@@ -14,21 +14,35 @@ export type Peer = Pick<AccessView['peers'][number], 'name' | 'reasons' | 'owner
 /** Real ids are random, and differ in about 40 characters. */
 const typosMax = 6
 
-/** @param view undefined if neither the node nor its files give one.
- *  @param takesAllOfName whether a name stands for every key that it has had. */
-export function peersOf(word: string, view: AccessView | undefined, takesAllOfName: boolean): Peer[] {
+/** @param view undefined if neither the node nor its files give one. */
+export function peersOf(
+  word: string,
+  view: AccessView | undefined,
+  verb: 'denied' | 'allowed' | 'removed',
+): Peer[] {
   const read = peerIds.fromText(word)
   if ('value' in read && read.value.length > 0) return read.value.map((id) => peerOf(id, view))
   if (word.includes('@12D3KooW') || word.endsWith('@self'))
     throw new UsageError(`${word}: pass the peer id alone; --of names its owner`)
   if (view === undefined) throw new UsageError(`${word}: not a peer id, and this home's names cannot be read`)
+  const takesAllOfName = verb !== 'allowed'
+  const isDeniedName = view.deniedCompanies.some(({ name }) => name === word)
   const namesakes = view.peers.filter(({ name }) => name === word)
-  // During a rotation, the name means the keys that are being replaced, which the chain will link to the new ones.
+  const having = (...wanted: Peer['reasons']) =>
+    namesakes.filter(({ reasons }) => wanted.some((reason) => reasons.includes(reason)))
   const isRegistered = ({ reasons }: Peer) =>
     reasons.includes('validator') || reasons.includes('former-validator')
-  const present = namesakes.filter((peer) => isRegistered(peer) || !peer.reasons.includes('incoming'))
-  const isDeniedName = view.deniedCompanies.some(({ name }) => name === word)
-  const named = (present.length > 0 ? present : namesakes).map((peer) => ({
+  if (verb === 'denied' && having('validator').length > 1)
+    throw new UsageError(
+      `several validators have the name ${word}; pass the peer id of one, or to expel its company, add PEER-ID@company to the denylist`,
+    )
+  // A denial means today's validator, which the chain links to its earlier and later keys: a former validator or an account of
+  // that name may be another company's. During a rotation, a name means the keys that are being replaced.
+  const meant = [
+    ...(verb === 'denied' ? [having('validator', 'standby'), having('former-validator')] : []),
+    namesakes.filter((peer) => isRegistered(peer) || !peer.reasons.includes('incoming')),
+  ].find(({ length }) => length > 0)
+  const named = (meant ?? namesakes).map((peer) => ({
     ...peer,
     isCompany: isRegistered(peer) && (takesAllOfName || isDeniedName),
   }))

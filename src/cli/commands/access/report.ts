@@ -32,19 +32,17 @@ export function accessReport(view: AccessView): string {
     ]),
   ]
   // An open node admits anybody, so owners mean little there.
-  const unowned = (view.anonymousPeers.reads.length > 0 ? [] : view.unowned).map(
-    ({ kind, id, isConfirmed }) => [
-      `${kind} ${id}`,
-      isConfirmed ? 'no owner' : 'no owner, unconfirmed since a validator left',
-    ],
-  )
+  const unowned =
+    view.anonymousPeers.reads.length > 0
+      ? []
+      : view.unowned.map(({ kind, id }) => [`${kind} ${id}`, 'no owner'])
   const restored = view.restored.map(({ kind, id }) => [`${kind} ${id}`, 'restored from a backup'])
   const columns = ['reads', 'writes', 'why', 'last seen', 'from']
   const tables: Row[][] = [
     [['peer', ...columns, 'id'], ...peers, ['(any other)', ...rightsOf(view.anonymousPeers)]],
     [['account', ...columns], ...accounts, ['(no token)', ...rightsOf(view.anonymousClients)]],
     ...(restored.length === 0 ? [] : [[['refused until confirmed', 'why'], ...restored]]),
-    ...(unowned.length === 0 ? [] : [[['outlasts any removal', 'why'], ...unowned]]),
+    ...(unowned.length === 0 ? [] : [[['refused on a closed node', 'why'], ...unowned]]),
     ...(refused.length === 0 ? [] : [[['refused', 'last seen', 'from'], ...refused]]),
   ]
   return tables.map((rows) => table(rows.map((row) => row.map(formatText))).replace(/ +$/gm, '')).join('\n\n')

@@ -3,6 +3,7 @@ import { isSignerHome } from '../../../home/keys.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
 import { formatText, shellWord, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
+import { isAnonymous } from '../accounts/entry-edits.ts'
 import { storedView } from './view.ts'
 
 interface Revived {
@@ -45,6 +46,7 @@ export async function revivedAccess(home: string): Promise<Revived> {
     ...accounts.flatMap((account) =>
       account.tokens.map((hash) => [`  token ${hash}`, `account ${account.name}`, whose(account)]),
     ),
+    ...view.restored.flatMap(({ id }) => (isAnonymous(id) ? [[`  ${id}`, 'without an account']] : [])),
   ]
   const lines = [
     'Besides the validators, its settings admit these, even if you have revoked them since the backup:',
@@ -52,7 +54,9 @@ export async function revivedAccess(home: string): Promise<Revived> {
     `Correct them with "diseq access" and "diseq accounts" (--home ${shellWord(home)}). An entry of a validator that has left needs nothing.`,
     ...(view.restored.length === 0
       ? []
-      : ['The node refuses the restored accounts and allowlist until you then run "diseq access confirm".']),
+      : [
+          'The node refuses the restored peers, tokens and anonymous rights until you then run "diseq access confirm".',
+        ]),
   ]
   return { revived: { peers, accounts }, lines: rows.length === 0 ? [] : lines }
 }

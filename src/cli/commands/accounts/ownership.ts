@@ -1,23 +1,30 @@
 // The owner of an account, by the validators that a home's files name. They can be read while its node runs.
 import type { Owner } from '../../../accounts/index.ts'
 import { readAccountsFile } from '../../../home/accounts-file.ts'
-import { loadSettings } from '../../../home/config.ts'
-import { permissioningOf } from '../../../home/guard-rules.ts'
+import { isClosedNode } from '../../../home/closed.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
-import { recordConfirmed, requireNoSuccessor, resolveOwner } from '../../owners.ts'
+import { UsageError } from '../../errors.ts'
+import { ownerRequired, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import type { Terminal } from '../../terminal.ts'
 import { storedView } from '../access/view.ts'
+import type { Target } from './file-edit.ts'
 
-/** Undefined without `--of`, and null for `--of none`. @param home undefined for a file apart. @throws UsageError */
+/** Null for no owner. @throws UsageError */
 export async function ownerOf(
+  name: string,
   word: string | undefined,
-  home: string | undefined,
+  target: Target,
   terminal: Pick<Terminal, 'note'>,
-): Promise<Owner | null | undefined> {
+): Promise<Owner | null> {
   const registryOf = async () =>
-    home === undefined ? undefined : { ...(await storedView(home)), self: peerIdOfHome(home) }
-  return word === undefined ? undefined : resolveOwner(word, registryOf, terminal)
+    target.kind === 'apart'
+      ? undefined
+      : { ...(await storedView(target.home)), self: peerIdOfHome(target.home) }
+  const owner = word === undefined ? null : await resolveOwner(word, registryOf, terminal)
+  if (owner === null && target.kind === 'of-home' && isClosedNode(target.settings.config))
+    throw new UsageError(`nothing was changed, because ${name} ${ownerRequired}`)
+  return owner
 }
 
 /** @throws UsageError if the account is how the node knows a denied validator's successor. */
@@ -35,34 +42,13 @@ export async function ownerNames(
   home: string | undefined,
 ): Promise<ReadonlyMap<Owner, string>> {
   if (home === undefined || entries.every(({ owner = 'self' }) => owner === 'self')) return new Map()
-  const sets = await setsOf(home)
+  // Loads the storage code only when it is needed.
+  const { storedSets } = await import('../../../node/accounts/stored-access.ts')
+  const sets = await storedSets(home).catch(() => undefined)
   return new Map(
     [...(sets?.succession.operators ?? [])].map(([peerId, { validator, state }]) => [
       peerId,
       `${validator.name || validator.peerId}${state === 'left' ? ' (left)' : ''}`,
     ]),
   )
-}
-
-/** Returns what records that a new account without an owner is younger than every removal so far. If that fails, the node
- *  only asks for a confirmation, so the account is added regardless. */
-export async function confirmation(
-  home: string | undefined,
-  name: string,
-): Promise<(() => void) | undefined> {
-  if (home === undefined || permissioningOf(loadSettings({ home, env: {} })) === 'off') return undefined
-  const sets = await setsOf(home)
-  return () => {
-    try {
-      recordConfirmed(home, [{ kind: 'account', id: name }], sets?.newest.set.number ?? 0)
-    } catch {
-      // The home may be read-only for a user who may edit an accounts file elsewhere.
-    }
-  }
-}
-
-/** Loads the storage code only when it is needed. Undefined if the home's files cannot be read. */
-async function setsOf(home: string) {
-  const { storedSets } = await import('../../../node/accounts/stored-access.ts')
-  return storedSets(home).catch(() => undefined)
 }

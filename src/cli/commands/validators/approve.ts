@@ -29,7 +29,7 @@ export async function approveChange(
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready", or "submit" once the others have signed`,
     )
-  await requireNoDeniedName(file, own)
+  requireNoDeniedName(file, own)
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)

@@ -59,21 +59,19 @@ export async function keptLists(
   return mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
 }
 
-/** @throws Failure if the request gives new keys to a name that the signer's node denies. */
-export async function requireNoDeniedName(
-  { request }: RequestFile,
-  { set, address }: OwnNode,
-): Promise<void> {
+/** Goes by the status, because a signer on another machine may lack the token for the operator's routes.
+ *  @throws Failure if the request gives new keys to a name that the signer's node denies. */
+export function requireNoDeniedName({ request }: RequestFile, { set, status }: OwnNode): void {
   const incoming = incomingOf(set, request).map(({ validator }) => validator.name)
-  if (incoming.length === 0) return
-  const { deniedCompanies = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
-  const company = deniedCompanies.find(({ name }) => name !== '' && incoming.includes(name))
-  if (company !== undefined)
-    throw new Failure(
-      formatText(
-        `not signed, because this node denies the name ${nameText(company.name)}, and so would deny its new keys. To replace a stolen key, run "diseq access deny ${company.keys.join(' ')}" and then "diseq access allow ${shellWord(company.name)}", on every node`,
-      ),
-    )
+  const name = status.deniedNames?.find((each) => incoming.includes(each))
+  if (name === undefined) return
+  const namesakes = set.validators.filter((each) => each.name === name)
+  const stolen = namesakes.findLast(({ power }) => power > 0) ?? namesakes.at(-1)
+  throw new Failure(
+    formatText(
+      `not signed, because this node denies the name ${nameText(name)}, and so would deny its new keys. To replace a stolen key, run "diseq access deny ${stolen?.peerId}" and then "diseq access allow ${shellWord(name)}", on every node`,
+    ),
+  )
 }
 
 /** A signature cannot be taken back, so an operator must know that it would undo a denial. */

@@ -82,16 +82,15 @@ test('an incoming validator is allowed at once, an outgoing one until ten minute
   }
 })
 
-test("the denials of f + 1 voting power end a former validator's ten minutes, and nothing else", () => {
+test("the denials of f + 1 voting power end a former validator's ten minutes", () => {
   const { sets, clock, access, allowed } = aNode()
   const [four, withoutB] = [setOf(1, [1, 1, 1, 1]), setOf(2, [2, 0, 1, 1])]
   for (const height of [1, 2]) sets.advance(height, four, clock.ms)
   for (const peer of [a, c, d]) access.noteDenials(peer, [1])
-  assert.deepEqual([allowed(), access.needsDenials], [[a, b, c, d], false], 'it still has power')
   for (const height of [3, 4]) sets.advance(height, withoutB, clock.ms)
-  assert.deepEqual([allowed(), access.needsDenials], [[a, c, d], true])
+  assert.deepEqual(allowed(), [a, c, d])
 
-  for (const peer of [a, d]) access.noteDenials(peer, [2])
+  for (const peer of [a, d]) access.noteDenials(peer, [])
   for (const peer of [b, outsider]) access.noteDenials(peer, [1])
   assert.deepEqual(
     [allowed(), access.graceEndOf(b)],
@@ -103,8 +102,23 @@ test("the denials of f + 1 voting power end a former validator's ten minutes, an
   assert.deepEqual([allowed(), access.graceEndOf(b)], [[a, c, d], undefined])
   access.update([b])
   assert.deepEqual(allowed(), [a, b, c, d], "the operator's own list decides")
-  clock.ms += tenMinutes
-  assert.equal(access.needsDenials, false)
+})
+
+test('a permissioned node that denies nobody follows f + 1 voting power, but not against its own key', () => {
+  for (const [policy, expected] of [
+    [{}, true],
+    [{ self: b }, false],
+    [{ isPermissioned: false }, false],
+  ] as const) {
+    const { sets, clock, access } = aNode(policy)
+    for (const height of [1, 2]) sets.advance(height, setOf(1, [1, 1, 1, 1]), clock.ms)
+    const isDeniedAfter = (peer: PeerId) => {
+      access.noteDenials(peer, [1])
+      access.update()
+      return access.isDenied(b)
+    }
+    assert.deepEqual([isDeniedAfter(a), isDeniedAfter(d), access.missedDenials], [false, expected, []])
+  }
 })
 
 test('only a permissioned node announces the validators that it denies', () => {

@@ -1,6 +1,5 @@
 // Entries with and without an owner, and the incoming validators of a signed request (protocol C9 and C10).
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Accounts, tokenHashOf } from '../../../../src/accounts/index.ts'
@@ -11,10 +10,10 @@ import { randomKeys } from '../../../../src/home/keys.ts'
 import { checkValidatorRecord, validatorRecordOf } from '../../../../src/home/validator-record.ts'
 import { PeerAccess } from '../../../../src/network/peers/access.ts'
 import { Confirmation } from '../../../../src/network/peers/confirmation.ts'
-import { ConfirmedEntries } from '../../../../src/node/accounts/confirmed-entries.ts'
 import { IncomingValidators } from '../../../../src/node/accounts/incoming-validators.ts'
+import { watchOwnRemoval } from '../../../../src/node/accounts/outgoing.ts'
 import { denialWarnings } from '../../../../src/node/health/permissions-view.ts'
-import { unownedWarnings } from '../../../../src/node/health/unowned.ts'
+import { entryWarnings } from '../../../../src/node/health/refused-entries.ts'
 import { ValidatorSets } from '../../../../src/replica/index.ts'
 import { tempDir } from '../../../support/scope.ts'
 
@@ -75,11 +74,10 @@ function aNode(t: TestContext, { sets = new ValidatorSets(genesis), folder = tem
     rightOf(follower),
     caller.allows('all') ? 'reads' : caller.deny('all').code,
   ]
-  const confirmedPath = join(folder, 'confirmed.json')
   const warnings = () => {
     const network = { peerId: anna, access, guards: access.guards }
-    const sources = { network, sets, accounts, confirmed: new ConfirmedEntries(confirmedPath) }
-    return [...denialWarnings(sources), ...unownedWarnings(sources)].map(
+    const sources = { network, sets, accounts }
+    return [...denialWarnings(sources), ...entryWarnings(sources)].map(
       ({ code, reason }) => `${code}: ${reason}`,
     )
   }
@@ -91,7 +89,6 @@ function aNode(t: TestContext, { sets = new ValidatorSets(genesis), folder = tem
     access,
     incoming,
     folder,
-    confirmedPath,
     rightOf,
     rights,
     warnings,
@@ -161,34 +158,52 @@ test("the operator's own entries need no chain", (t) => {
   assert.deepEqual(rights(), admitted)
 })
 
-test('each removal asks again about the entries without an owner, however they are named', (t) => {
-  const { sets, access, accounts, confirmedPath, warnings } = aNode(t)
-  access.update([second, ben], [])
-  accounts.replace({ accounts: { bank2: { tokens: ['00'] }, unused: {} } })
-  assert.deepEqual(warnings(), [])
-  sets.advance(1, withoutDan)
-  const start = 'access-unconfirmed: dan has left, and these entries without an owner still give access:'
-  assert.deepEqual(warnings(), [`${start} peer ${second}, account bank2`])
-  const entries = [{ kind: 'account', id: 'bank2' }] as const
-  writeFileSync(confirmedPath, new ConfirmedEntries(confirmedPath).textWith(entries, 1))
-  access.update(undefined, [second])
-  assert.deepEqual(warnings(), [])
-  sets.advance(2, setOf(2, [1, 0, 0]))
-  assert.deepEqual(warnings(), [`${start.replace('dan', 'ben')} peer ${ben}, account bank2`])
-  writeFileSync(confirmedPath, '{"account bank2": 2')
-  assert.match(warnings().join(), /bank2/)
+test('a closed node refuses every entry without an owner, and names it', (t) => {
+  const { access, accounts, rights, warnings } = aNode(t)
+  accounts.replace({ accounts: { app: { read: 'all', tokens: [tokenHashOf(token)], peers: [follower] } } })
+  for (const allowlist of [[second], []]) {
+    access.update(allowlist)
+    assert.deepEqual(rights(), ['refused', 'refused', 'not-ready'])
+    assert.match(warnings().join(), new RegExp(`until they have an owner: peer ${second}, account app$`))
+  }
 })
 
-test('after a rotation, only an entry for the replaced keys needs a confirmation', (t) => {
-  const { sets, access, confirmedPath, warnings } = aNode(t)
-  access.update([second, dan], [])
-  sets.advance(1, rotated)
-  assert.match(warnings().join(), new RegExp(`replaced its keys, .*: peer ${dan}$`))
-  sets.advance(2, rotated)
-  writeFileSync(confirmedPath, JSON.stringify({ [`peer ${dan}`]: 1 }))
-  assert.deepEqual(warnings(), [
-    'former-validator-allowed: former validators are still on the allowlist: dan',
-  ])
+test("an entry for a validator's key ends with that key, unless it names an owner", (t) => {
+  for (const next of [rotated, withoutDan]) {
+    const { sets, access, warnings } = aNode(t)
+    const isListedAs = (entry: string) => {
+      access.update([`${second}@self`, entry])
+      return access.listed.has(dan)
+    }
+    assert.equal(isListedAs(dan), true)
+    for (const height of [1, 2]) sets.advance(height, next)
+    assert.deepEqual([isListedAs(dan), warnings()], [false, []])
+    assert.equal(isListedAs(`${dan}@self`), true)
+    assert.match(warnings().join(), /^former-validator-allowed: .*: dan$/)
+  }
+})
+
+test("a removed validator's node serves its own peers and clients no messages, until a peer keeps it as a follower", async (t) => {
+  const { sets, accounts, rights } = aNode(t, { owner: 'self' })
+  const [store, listeners] = [{ tip: { height: 0 }, readHeader: async () => ({ header: { time: 5 } }) }, []]
+  const replica = { head: { state: { height: 0, time: 0 } }, onFinal: (listener) => listeners.push(listener) }
+  const config = { closed: 'on', permissioned: 'on', requireAccounts: 'on' }
+  const home = { sets, store, config, role: { keys: companies[0].validator } }
+  const rightsAfter = (height: number, time: number) => {
+    sets.advance(height, setOf(1, [0, 1, 1]))
+    ;[store.tip.height, replica.head.state] = [height, { height, time }]
+    for (const listener of listeners) listener({ final: { block: { header: { height, time } } } })
+    return rights()
+  }
+  await watchOwnRemoval(home, replica, accounts)
+  const outgoing = ['refused', 'refused', 'not-ready']
+  assert.deepEqual([rightsAfter(1, 4), rightsAfter(2, 5)], [admitted, outgoing])
+  assert.equal(accounts.callerOf(`Bearer ${token}`).allows('monitoring'), true)
+  assert.deepEqual(rightsAfter(3, 5 + tenMinutes), outgoing)
+  const restarted = new Accounts()
+  await watchOwnRemoval(home, replica, restarted)
+  assert.equal(restarted.isOutgoing, true)
+  assert.deepEqual([rightsAfter(4, 2 * tenMinutes), restarted.isOutgoing], [admitted, false])
 })
 
 function aRequest(until: number, signer = 0, number = 1) {

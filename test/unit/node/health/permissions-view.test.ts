@@ -30,7 +30,7 @@ test('only a permissioned standby node without a quorum is advised to get listed
 test('a node that may know only outdated validators says what it needs', () => {
   const readiness = { isReady: false, code: 'no-validators', reason: 'alone' } as const
   const { reason } = withAllowlistHint(readiness, sourcesOf(anna, { isSearching: true }))
-  assert.match(reason, /^alone; .*; if the validators have changed .* "diseq access allow ID"/)
+  assert.match(reason, /^alone; .*; if the validators have changed .* "diseq access allow ID --of self"/)
 })
 
 test('only a permissioned node that reaches no validator is told that it may be refused', () => {

@@ -1,0 +1,36 @@
+// Ends the access of a removed validator's own clients and peers (protocol C13). Its node still receives blocks, to hand over its
+// messages, answer sealed ones and sign attester lists, but nobody else may read those blocks or write through it.
+import type { Accounts } from '../../accounts/index.ts'
+import { isClosedNode } from '../../home/closed.ts'
+import { outgoingGraceMs } from '../../network/index.ts'
+import type { ChainReplica } from '../../replica/index.ts'
+import type { Header, TimeMs } from '../../types/index.ts'
+import type { OpenHome } from '../open-home.ts'
+
+/** Peers end the grace period by their own clocks. A block later than this shows that one of them lists the node as a follower. */
+const followerAfterMs = outgoingGraceMs + 60_000
+
+export async function watchOwnRemoval(
+  { sets, store, role, config }: Pick<OpenHome, 'sets' | 'store' | 'role' | 'config'>,
+  replica: Pick<ChainReplica, 'onFinal' | 'head'>,
+  accounts: Accounts,
+): Promise<void> {
+  if (!isClosedNode(config)) return
+  const { votingKey } = role.keys
+  const lastHeightOfTerm = () => (sets.leftAt(votingKey) ?? Number.POSITIVE_INFINITY) - 1
+  const hasLeft = lastHeightOfTerm() <= store.tip.height
+  let leftTime: TimeMs | undefined = hasLeft
+    ? (await store.readHeader(lastHeightOfTerm()))?.header.time
+    : undefined
+  const review = ({ height, time }: Pick<Header, 'height' | 'time'>) => {
+    if (height === lastHeightOfTerm()) leftTime = time
+    const hasPower = (sets.newest.powers[sets.indexOf(votingKey) ?? -1] ?? 0) > 0
+    const isOutgoing =
+      !hasPower && height >= lastHeightOfTerm() && leftTime !== undefined && time < leftTime + followerAfterMs
+    if (isOutgoing === accounts.isOutgoing) return
+    accounts.isOutgoing = isOutgoing
+    accounts.recheck()
+  }
+  review(replica.head.state)
+  replica.onFinal(({ final }) => review(final.block.header))
+}
