@@ -1,5 +1,7 @@
-"""The replica's own connection, which alone writes; those on which callers read; and the program's, which the rules
-must not use. src/client/sqlite/connections.ts is its counterpart."""
+"""The replica's own connection, which alone writes, and those on which callers read.
+
+src/client/sqlite/connections.ts is its counterpart.
+"""
 
 from __future__ import annotations
 
@@ -32,9 +34,6 @@ Open = Callable[[], 'sqlite3.Connection']
 _CUSTOMIZATIONS = (
     "SELECT 'the function ' || name FROM pragma_function_list WHERE NOT builtin "
     "UNION SELECT 'the collation ' || name FROM pragma_collation_list"
-)
-_USES_GIVEN = (
-    'the rules use the connection that was passed to replicate, which does not see their changes; use their argument db'
 )
 
 
@@ -104,37 +103,6 @@ class Connections:
                     return
         with closing(self._connect()) as db:
             yield db
-
-    @contextmanager
-    def without_given(self) -> Iterator[None]:
-        """Fails if the rules, which run in this block, use the program's connection.
-
-        Other threads may use it meanwhile. A row factory can tell them apart, and unlike SQLite's callbacks, it cannot
-        deadlock with them.
-        """
-        given, factory, thread, reads = self._given, self._given.row_factory, threading.get_ident(), list[object]()
-        if given is self.own:
-            yield
-            return
-
-        def watch(cursor: sqlite3.Cursor, row: Any) -> Any:
-            if threading.get_ident() == thread:
-                reads.append(cursor)
-            return factory(cursor, row) if factory else row
-
-        given.row_factory = watch
-        try:
-            yield
-        except Exception as error:
-            # The replica holds the write lock, so only another connection can find the database locked.
-            if reads or is_busy(error) or is_busy(error.__cause__):
-                raise bad_database(_USES_GIVEN) from error
-            raise
-        finally:
-            if given.row_factory is watch:
-                given.row_factory = factory
-        if reads:
-            raise bad_database(_USES_GIVEN)
 
     def _connect(self, **options: Any) -> sqlite3.Connection:
         import sqlite3

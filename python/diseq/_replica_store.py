@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple, NoReturn
 from ._items import Cursor, Entry
 from ._outcomes import FIRST_DIGEST, next_digest
 from ._replica_connections import Connections, Open, checkpoint, require_usable
+from ._replica_given import GivenConnection, UnwatchedUseError
 from ._replica_queries import position_in
 from ._replica_rules import Program, Rules
 from ._replica_schema import FIRST_TABLES, later_tables, require_same_start
@@ -45,6 +46,7 @@ class Store:
         require_same_start(given, application.first_version)
         self.connections = Connections(given, application.open)
         self._db, self._last = self.connections.own, application.last
+        self._given = GivenConnection(given, self._db)
         self.has_wal = False
         """Whether the last checkpoint has left changes in the WAL."""
         try:
@@ -86,11 +88,14 @@ class Store:
         """Applies a page. If a message stops the replica, it ends up just before that one, however pages were cut."""
         try:
             self._commit(entries, height, cursor)
+        except UnwatchedUseError:
+            self._rules.reset()
+            self.commit(entries, height, cursor)
         except ReplicaError as error:
             if error.entry and (before := entries[: error.entry.number - entries[0].number]):
                 with suppress(Exception):
                     self._rules.reset()
-                    self._commit(before, error.entry.height - 1, before[-1].cursor)
+                    self.commit(before, error.entry.height - 1, before[-1].cursor)
             raise
 
     def prune(self, before_ms: int) -> None:
@@ -148,7 +153,7 @@ class Store:
             for statement in FIRST_TABLES + later_tables(began, version) if is_new else later_tables(began, 0):
                 row_of(db, statement)
             # An earlier database that is refused here stays as it was.
-            with self.connections.without_given(), self._rules.running():
+            with self._given.unused(), self._rules.running():
                 if not is_new:
                     return
                 self._rules.init()
@@ -173,7 +178,7 @@ class Store:
             assert all(each.number == at for at, each in enumerate(new, number + 1)), 'messages apply once, in order'
             # A request counts as expired once its last block is applied.
             assert not new or new[0].height > stored_height, 'a block that is applied in full has no further message'
-            with self.connections.without_given(), self._rules.running():
+            with self._given.unused(len(new)), self._rules.running():
                 if new:
                     self._apply_all(new, number, digest)
             if new or height > stored_height:

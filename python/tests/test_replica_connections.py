@@ -61,8 +61,31 @@ class Connections(ReplicaCase):
             with self.assertLogs('diseq'):
                 error = self.assert_fails('bad-database', self.start(Log('a'), db, apply=apply).caught_up)
             self.assertIn('use their argument db', str(error))
-            self.assertIsNone(db.row_factory)
             self.start(Log('a'), db, apply=apply, open=lambda db=db: db).caught_up()
+
+    def test_an_outer_query_is_refused_even_without_rows_on_an_earlier_cursor_and_in_a_backlog(self) -> None:
+        for count in 1, 200:
+            db = self.open(f'{self.file}{count}')
+            for execute in db.execute, db.cursor().execute:
+
+                def apply(own: sqlite3.Connection, entry: Entry, execute: Any = execute, count: int = count) -> object:
+                    return append(own, entry) == count and execute('SELECT 1 FROM lines').fetchall()
+
+                with self.assertLogs('diseq'), self.start(Log('a ' * count), db, apply=apply) as replica:
+                    self.assertIn('use their argument db', str(self.assert_fails('bad-database', replica.caught_up)))
+                self.assertEqual(replica.status.number, 0)
+
+    def test_another_threads_query_during_a_backlog_is_not_taken_for_the_rules(self) -> None:
+        def apply(own: sqlite3.Connection, entry: Entry) -> object:
+            if entry.number == 150:
+                reader = threading.Thread(target=lambda: db.execute('SELECT 1 FROM lines').fetchall())
+                reader.start()
+                reader.join()
+            return append(own, entry)
+
+        db = self.open()
+        self.start(Log('a ' * 200), db, apply=apply).caught_up()
+        self.assertEqual(self.column(), ' '.join('a' * 200))
 
     def test_the_own_connection_has_the_factories_and_converters_of_the_programs(self) -> None:
         def apply(db: sqlite3.Connection, _: Entry) -> object:
