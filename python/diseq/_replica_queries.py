@@ -10,7 +10,7 @@ from ._items import Cursor
 from ._outcomes import FIRST_DIGEST, Outcome
 from ._replica_keys import REPEAT_OUTCOME
 from ._replica_sql import ReplicaError, bad_database, row_of, rows_of, snapshot, text_of
-from ._table_digest import digest_tables
+from ._table_digest import digest_state
 
 if TYPE_CHECKING:
     import sqlite3
@@ -42,7 +42,7 @@ class Digest(_RunningDigest, total=False):
     """The running digest after a message, as JSON that replicas in any language exchange."""
 
     tables: str
-    """`digest_tables` after that message, if it is the replica's last."""
+    """The digest of the tables and their AUTOINCREMENT counters after that message, if it is the replica's last."""
 
 
 def position_in(db: sqlite3.Connection) -> tuple[int, Cursor | None]:
@@ -65,7 +65,7 @@ def digest_with_tables_in(db: sqlite3.Connection, number: int) -> Digest:
     """The same, with the digest of the tables if that message is the last."""
     with snapshot(db):
         if (found := digest_in(db, number)) == digest_in(db):
-            found['tables'] = digest_tables(db)
+            found['tables'] = digest_state(db)
         return found
 
 

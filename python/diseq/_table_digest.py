@@ -10,7 +10,7 @@ import struct
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from ._replica_sql import OF_APPLICATION, plain_cursor, text_of
+from ._replica_sql import OF_APPLICATION, has_table, plain_cursor, row_of, text_of
 
 if TYPE_CHECKING:
     import sqlite3
@@ -30,8 +30,19 @@ def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -
     wanted = set(known if tables is None else tables)
     if unknown := wanted.difference(known):
         raise ValueError(f'tables: the application has no table {min(unknown)!r}')
-    digest = '0' * 64
-    for table in sorted(wanted):
+    return _continued('0' * 64, db, sorted(wanted))
+
+
+def digest_state(db: sqlite3.Connection) -> str:
+    """Adds what decides later results: the counters of AUTOINCREMENT, and version 0, at which requests mean something
+    else. `digest_tables` itself cannot cover them, because the audits in old logs must keep their outcomes."""
+    counters = ['sqlite_sequence'] if has_table(db, 'sqlite_sequence') else []
+    rules = ['diseq_rules'] if row_of(db, 'SELECT 1 FROM diseq_rules WHERE version = 0') else []
+    return _continued(digest_tables(db), db, counters + rules)
+
+
+def _continued(digest: str, db: sqlite3.Connection, tables: Sequence[str]) -> str:
+    for table in tables:
         for line in _lines_of(db, table):
             digest = hashlib.sha256((digest + line).encode()).hexdigest()
     return digest

@@ -8,7 +8,7 @@ export interface Digest {
   readonly number: number
   /** 64 hex digits. */
   readonly digest: string
-  /** `digestTables` after that message, if it is the replica's last. */
+  /** The digest of the tables and their AUTOINCREMENT counters after that message, if it is the replica's last. */
   readonly tables?: string
 }
 

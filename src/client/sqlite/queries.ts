@@ -6,7 +6,7 @@ import { badDatabase, ReplicaError } from './errors.ts'
 import { repeatOutcome } from './keys.ts'
 import { firstDigest, type Outcome } from './outcomes.ts'
 import type { Sql } from './sql.ts'
-import { digestTables } from './table-digest.ts'
+import { digestState } from './table-digest.ts'
 
 /** The most outcomes that one call parses, which takes milliseconds. */
 const outcomesPerRead = 256
@@ -49,7 +49,7 @@ export function digestIn(sql: Sql, number: number = Number.MAX_SAFE_INTEGER): Di
 export function digestWithTablesIn(sql: Sql, number: number): Digest {
   return sql.snapshot(() => {
     const found = digestIn(sql, number)
-    return found.number === digestIn(sql).number ? { ...found, tables: digestTables(sql.db) } : found
+    return found.number === digestIn(sql).number ? { ...found, tables: digestState(sql) } : found
   })
 }
 

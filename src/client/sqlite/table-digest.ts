@@ -16,8 +16,21 @@ export function digestTables(db: SqliteDatabase, tables?: readonly string[]): st
   const all = namesIn(sql, `pragma_table_list WHERE ${kinds} AND ${ofApplication}`)
   const unknown = tables?.find((name) => !all.includes(name))
   if (unknown !== undefined) throw new RangeError(`tables: the application has no table ${quoted(unknown)}`)
-  let digest = '0'.repeat(64)
-  for (const table of all.filter((name) => tables?.includes(name) ?? true))
+  const wanted = all.filter((name) => tables?.includes(name) ?? true)
+  return continued('0'.repeat(64), sql, wanted)
+}
+
+/** Adds what decides later results: the counters of AUTOINCREMENT, and version 0, at which requests mean something else.
+ *  `digestTables` itself cannot cover them, because the audits in old logs must keep their outcomes. */
+export function digestState(sql: Sql): string {
+  const counters = sql.has('sqlite_sequence') ? ['sqlite_sequence'] : []
+  const rules = sql.row('SELECT 1 FROM diseq_rules WHERE version = 0') ? ['diseq_rules'] : []
+  return continued(digestTables(sql.db), sql, [...counters, ...rules])
+}
+
+function continued(start: string, sql: Sql, tables: readonly string[]): string {
+  let digest = start
+  for (const table of tables)
     for (const line of linesOf(sql, table)) digest = toHex(sha256(encoder.encode(digest + line)))
   return digest
 }

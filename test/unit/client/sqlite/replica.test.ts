@@ -4,9 +4,10 @@ import { existsSync, statSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
 import type { Entry } from '../../../../src/client/connect/index.ts'
-import { type Digest, replicate } from '../../../../src/client/sqlite/index.ts'
+import { type Digest, digestTables, replicate } from '../../../../src/client/sqlite/index.ts'
 import { aFile, append, logOf, silence, start } from '../../../support/replicas/model-replica.ts'
 import { waitFor } from '../../../support/wait.ts'
+import tables from '../../../vectors/replica-tables.json' with { type: 'json' }
 
 const running = ({ number, digest }: Digest) => ({ number, digest })
 
@@ -261,6 +262,25 @@ test('replicas with equal outcomes are equal only if their tables are, and say i
   own.db.exec("UPDATE lines SET text = 'c' WHERE text = 'b'")
   assert.equal(await resultWith({}), 'tables-differ')
   assert.deepEqual(Object.keys(own.replica.digest(1)), ['number', 'digest'])
+})
+
+test('replicas with equal rows are not equal if their counters differ, or only one is at version 0', async (t) => {
+  const init = (db: DatabaseSync) => db.exec('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
+  const apply = (db: DatabaseSync) => db.exec('INSERT INTO lines DEFAULT VALUES; DELETE FROM lines')
+  const log = logOf('a')
+  const all = [{}, {}, { apply: (db: DatabaseSync) => apply(db) ?? apply(db) }, { strict: true }].map(
+    (options) => start(t, log, ':memory:', { init, apply, ...options }),
+  )
+  await Promise.all(all.map(({ atTip }) => atTip()))
+  const [own, ...others] = all.map(({ replica }) => replica)
+  const found = await Promise.all(others.map((other) => own.compare((at) => other.digest(at))))
+  assert.deepEqual(
+    found.map(({ result }) => result),
+    ['equal', 'tables-differ', 'tables-differ'],
+  )
+  assert.deepEqual([own.digest().tables, others[2].digest().tables], tables.counters.digests)
+  // An audit in an old log keeps its outcome.
+  assert.equal(digestTables(all[3].db), '0'.repeat(64))
 })
 
 test('a replica waits for another writer without blocking the thread, and does not look current meanwhile', async (t) => {
