@@ -26,9 +26,9 @@ from ._outcomes import Outcome
 from ._replica_connections import Open
 from ._replica_core import WAKE_SECONDS, Comparison, Deadline, ReplicaCore, busy_pause
 from ._replica_queries import Applied
-from ._replica_requests import Request, missing_owner, note_fate
+from ._replica_requests import Request, note_fate
 from ._replica_rules import Apply, Init, Owner, Program
-from ._replica_sql import BUSY_TIMEOUT_MS
+from ._replica_sql import BUSY_TIMEOUT_MS, missing_owner
 from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
@@ -461,7 +461,7 @@ def replicate(
     init: `init(db)` writes the initial state, once for each database.
     owner: `owner(db, sender)` names the member that a signing key belongs to, by the tables, or returns None. A
         member's request keys hold across its signing keys. It may return `sender` itself. `submit` and `version` need
-        it.
+        it, and a replica without it stops before the first request that changes the tables.
     version: the highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica
         stops before a message that raises `diseq_rules.version` above it.
     open: opens the replica's own connection to the file of `db`, with `check_same_thread=False`, for SQL functions or

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import math
 from typing import TYPE_CHECKING, NamedTuple
 
 from ._items import Entry
@@ -16,7 +17,7 @@ HEADER_BYTES = len(TAG) + 32
 REPEAT_OUTCOME = ''
 """The outcome that is stored, and digested, for a message whose key was known. No JSON text is empty."""
 
-_USE = 'SELECT request, number FROM diseq_keys WHERE holder = ? AND key = ?'
+_USE = 'SELECT request, number FROM diseq_keys WHERE holder = ? AND key = ? AND number < ?'
 _FIRST_USE = f'{_USE} UNION ALL {_USE} LIMIT 1'
 
 
@@ -49,23 +50,31 @@ def key_hash_in(entry: Entry) -> bytes | None:
     return entry.content[len(TAG) : HEADER_BYTES] if has_header else None
 
 
-def first_use_of(db: sqlite3.Connection, request: KeyedRequest) -> FirstUse | None:
+def first_use_of(db: sqlite3.Connection, request: KeyedRequest, before: float = math.inf) -> FirstUse | None:
     """The owner's record comes first: a new signing key may have been rejected for this key before it was admitted. A
-    signing key is a BLOB and an owner is TEXT, so no name can take the keys of a signing key."""
+    signing key is a BLOB and an owner is TEXT, so no name can take the keys of a signing key.
+
+    Only a message whose number is below `before` counts.
+    """
     sender, owner, key_hash = request
-    row = row_of(db, _FIRST_USE, owner, key_hash, bytes.fromhex(sender), key_hash)
+    row = row_of(db, _FIRST_USE, owner, key_hash, before, bytes.fromhex(sender), key_hash, before)
     return FirstUse(*row) if row else None
 
 
-def record_use(db: sqlite3.Connection, request: KeyedRequest, first: FirstUse) -> None:
-    """A repeat is recorded too, so that its signing key finds the first outcome even after it has lost its owner."""
+def record_use(db: sqlite3.Connection, request: KeyedRequest, use: FirstUse) -> bool:
+    """Records a use under the signing key and the owner, unless they have one. False if either had."""
     sender, owner, key_hash = request
-    insert = 'REPLACE INTO diseq_keys VALUES (?, ?, ?, ?)'
-    cursor = db.execute(insert, (bytes.fromhex(sender), key_hash, *first))
-    if owner is not None:
-        cursor.execute(insert, (owner, key_hash, *first))
+    # This also ignores the row of a missing owner.
+    insert = 'INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?), (?, ?, ?, ?)'
+    cursor = db.execute(insert, (bytes.fromhex(sender), key_hash, *use, owner, key_hash, *use))
+    return cursor.rowcount == (1 if owner is None else 2)
 
 
-def record_for_new_owner(db: sqlite3.Connection, owner: str, key_hash: bytes, use: FirstUse) -> None:
-    """An earlier use of the key by that owner stays the first."""
-    db.execute('INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?)', (owner, key_hash, *use))
+def record_repeat(db: sqlite3.Connection, request: KeyedRequest, number: int) -> None:
+    """Gives both records the first use, so that the signing key finds the first outcome even after it has lost its
+    owner."""
+    sender, owner, key_hash = request
+    first = first_use_of(db, request, number)
+    assert first, 'a repeat has a first use'
+    update = 'UPDATE diseq_keys SET request = ?, number = ? WHERE holder IN (?, ?) AND key = ?'
+    db.execute(update, (*first, bytes.fromhex(sender), owner, key_hash))

@@ -16,7 +16,7 @@ from ._proofs import SIGNED_LIFE_BLOCKS
 from ._replica_earlier import EarlierRequest, earlier_requests
 from ._replica_keys import TAG, KeyedRequest, first_use_of, hash_of_key, hash_of_request
 from ._replica_queries import position_in
-from ._replica_sql import ReplicaError, row_of, text_of
+from ._replica_sql import ReplicaError, missing_owner, row_of, text_of
 from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
@@ -48,18 +48,9 @@ class Host(NamedTuple):
     """Raises if the replica has stopped."""
 
 
-def missing_owner(user: str) -> TypeError:
-    return TypeError(
-        f'{user} needs the argument owner, which names the member of a signing key; if keys never rotate, pass '
-        'owner=lambda db, sender: sender'
-    )
-
-
-def note_fate(error: BaseException) -> None:
+def note_fate(error: Error) -> None:
     """The client knows only of this call's message, but an earlier call may have sent the same key."""
-    if isinstance(error, ReplicaError):
-        error.may_become_final = error.code not in ('expired', 'key-conflict')
-    elif isinstance(error, Error) and error.status != 413:
+    if not isinstance(error, ReplicaError):
         error.may_become_final = True
 
 
@@ -185,7 +176,10 @@ class Request:
             return str(outcome)
         if final or (yield self._until(earlier.may_be_pruned)):
             raise self._pruned()
-        raise self._error('of version 0 has expired; submit it with a new key', 'expired')
+        expired = self._error('of version 0 has expired; submit it with a new key', 'expired')
+        # A key of version 0 has only that one message.
+        expired.may_become_final = False
+        raise expired
 
     def _error(self, what: str, code: str) -> ReplicaError:
         return ReplicaError(f'the request {self._key!r} {what}', code=code)

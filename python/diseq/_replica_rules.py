@@ -18,13 +18,12 @@ from ._replica_keys import (
     REPEAT_OUTCOME,
     FirstUse,
     KeyedRequest,
-    first_use_of,
     hash_of_request,
     key_hash_in,
-    record_for_new_owner,
+    record_repeat,
     record_use,
 )
-from ._replica_sql import ReplicaError, bad_database, plain_cursor
+from ._replica_sql import ReplicaError, bad_database, missing_owner, row_of, rows_of
 from ._replica_strict import Strictness
 
 if TYPE_CHECKING:
@@ -49,7 +48,7 @@ class Program(NamedTuple):
 
 class Rules:
     def __init__(self, db: sqlite3.Connection, program: Program) -> None:
-        self._db, self._program, self._sql = db, program, plain_cursor(db)
+        self._db, self._program = db, program
         self._strictness, self._functions = Strictness(db), Functions(db)
         # The database's version, during `running`.
         self._version = 0
@@ -68,8 +67,9 @@ class Rules:
 
     def check(self) -> None:
         """Checks what the rules have done. Raises ReplicaError `outdated` or `bad-database`."""
-        self._strictness.check()
-        rows = self._sql.execute('SELECT version FROM diseq_rules').fetchall()
+        if not self._strictness.check():
+            return
+        rows = rows_of(self._db, 'SELECT version FROM diseq_rules')
         if not rows or (version := rows[0][0]) < self._version:
             raise bad_database(f'diseq_rules must keep its row, and its version must not fall below {self._version}')
         if version > self._program.version:
@@ -96,14 +96,16 @@ class Rules:
             entry.content[HEADER_BYTES:],
             KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash),
         )
-        first, own = first_use_of(self._db, request), FirstUse(hash_of_request(entry.namespace, content), entry.number)
-        record_use(self._db, request, first or own)
-        if first:
+        own = FirstUse(hash_of_request(entry.namespace, content), entry.number)
+        if not record_use(self._db, request, own):
+            record_repeat(self._db, request, entry.number)
             return REPEAT_OUTCOME
+        if not self._program.owner:
+            return self._apply_without_owner(entry, content)
         outcome = self._apply(entry, content)
         # The request may have admitted its own sender.
-        if request.owner is None and (owner := self.owner_of(entry.sender)) is not None:
-            record_for_new_owner(self._db, owner, key_hash, own)
+        if request.owner is None:
+            record_use(self._db, request._replace(owner=self.owner_of(entry.sender)), own)
         return outcome
 
     def owner_of(self, sender: str) -> str | None:
@@ -111,6 +113,15 @@ class Rules:
         if owner is None or (isinstance(owner, str) and '\0' not in owner):
             return owner
         raise TypeError('owner must return a string without NUL, or None for an unknown sender')
+
+    def _apply_without_owner(self, entry: Entry, content: bytes) -> str:
+        """Only `owner` can tell whether a request repeats one of another signing key, so without it, no request may
+        write. One that the rules reject does not stop the replica, because any outsider can send that."""
+        before = self._db.total_changes, row_of(self._db, 'PRAGMA schema_version')
+        outcome = self._apply(entry, content)
+        if (self._db.total_changes, row_of(self._db, 'PRAGMA schema_version')) != before:
+            raise ReplicaError(str(missing_owner('every member, even one that only reads,')), code='outdated')
+        return outcome
 
     def _apply(self, entry: Entry, content: bytes) -> str:
         return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))

@@ -27,9 +27,21 @@ class ReplicaError(Error):
     entry: Entry | None = None
     """The message before which the replica stopped. The exception of `apply` is the `__cause__`."""
 
+    def __init__(self, message: str, *, code: str | None = None, **fields: Any) -> None:
+        super().__init__(message, code=code, **fields)
+        # Only a conflict proves that no call with the same key can have the request applied.
+        self.may_become_final = code != 'key-conflict'
+
 
 def bad_database(why: str) -> ReplicaError:
     return ReplicaError(why, code='bad-database')
+
+
+def missing_owner(user: str) -> TypeError:
+    return TypeError(
+        f'{user} needs the argument owner, which names the member of a signing key; if keys never rotate, pass '
+        'owner=lambda db, sender: sender'
+    )
 
 
 def is_busy(error: BaseException | None) -> bool:

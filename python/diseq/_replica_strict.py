@@ -41,7 +41,7 @@ _HAZARDS = [
     (r'(?<!\bnot) deferrable initially deferred\b', 'has a deferred foreign key'),
     (r'\b(conflict |or |raise ?\( ?)rollback\b', 'can roll back the transaction'),
 ]
-_SQLITE_OK, _SQLITE_DENY, _SQLITE_TRANSACTION = 0, 1, 22
+_SQLITE_OK, _SQLITE_DENY, _SQLITE_READ, _SQLITE_TRANSACTION = 0, 1, 20, 22
 # The authorizer's codes for DELETE, INSERT, READ, SELECT, UPDATE, FUNCTION, SAVEPOINT and RECURSIVE.
 _ROW_ACTIONS = {9, 18, 20, 21, 23, 31, 32, 33}
 _NO_COMMIT = (
@@ -56,6 +56,8 @@ class Strictness:
         self._db, self._checked_schema, self._has_denied = db, None, False
         # Only a newly compiled statement can change the schema or a flag, because a change expires the cached ones.
         self._may_have_changed = True
+        # Whether a statement that writes to `diseq_rules` was compiled during `guard`, whose start expires all others.
+        self._may_write_rules = False
         self._set_flags()
 
     def reset(self) -> None:
@@ -77,7 +79,7 @@ class Strictness:
     @contextmanager
     def guard(self) -> Iterator[None]:
         """Keeps the rules from ending the transaction, so that an attempt leaves the database intact."""
-        self._may_have_changed = True
+        self._may_have_changed, self._may_write_rules = True, False
         self._db.set_authorizer(self._authorize)
         try:
             yield
@@ -92,8 +94,11 @@ class Strictness:
         if self._has_denied:
             raise bad_database(_NO_COMMIT)
 
-    def check(self) -> None:
-        """Call it after each message, because a later one may undo the problem. Raises ReplicaError `bad-database`."""
+    def check(self) -> bool:
+        """Call it after each message, because a later one may undo the problem. Raises ReplicaError `bad-database`.
+
+        Returns whether `diseq_rules` may have changed.
+        """
         if self._may_have_changed:
             schema = row_of(self._db, 'PRAGMA schema_version')[0]
             if (
@@ -102,8 +107,11 @@ class Strictness:
             ):
                 raise bad_database(problem)
             self._checked_schema, self._may_have_changed = schema, False
+            return True
+        return self._may_write_rules
 
-    def _authorize(self, action: int, *_: object) -> int:
+    def _authorize(self, action: int, table: str | None, *_: object) -> int:
+        self._may_write_rules |= table == 'diseq_rules' and action != _SQLITE_READ
         self._may_have_changed |= action not in _ROW_ACTIONS
         self._has_denied |= action == _SQLITE_TRANSACTION
         return _SQLITE_DENY if action == _SQLITE_TRANSACTION else _SQLITE_OK

@@ -8,7 +8,7 @@ from typing import Any
 from unittest import mock
 
 from fake_node import wait_for
-from model_log import SENDER, VECTORS, Log, ReplicaCase, at, keyed, submit, versioned
+from model_log import SENDER, TABLES, VECTORS, Log, ReplicaCase, append, at, keyed, submit, versioned
 
 import diseq
 from diseq import Message
@@ -80,12 +80,30 @@ class Keys(ReplicaCase):
                 for _ in range(3):
                     log.add()
             self.assertEqual(lost.result(), 1)
-            self.assertFalse(self.assert_fails('expired', limited.result).may_become_final)
+            self.assertTrue(self.assert_fails('expired', limited.result).may_become_final)
         self.assertEqual(submit(replica, 'limited', 'limited'), 2)
 
     def test_need_the_argument_owner(self) -> None:
         self.assertRaisesRegex(TypeError, 'argument owner', submit, self.start(Log(), owner=None), 'a', 'k')
         self.assertRaisesRegex(TypeError, 'argument owner', self.start, Log(), owner=None, version=1)
+
+    def test_stop_a_replica_without_owner_if_they_write_and_it_resumes_with_one(self) -> None:
+        def apply(db: Any, entry: diseq.Entry) -> object:
+            return 'outsider' if entry.sender == outsider.public_key else append(db, entry)
+
+        log, outsider = Log('a'), diseq.Sender()
+        log.add(*(log.sign(keyed('k', 'pay'), sender) for sender in [outsider, SENDER, diseq.Sender()]))
+        with self.assertLogs('diseq'):
+            error = self.assert_fails('outdated', self.start(log, apply=apply, owner=None).join)
+        self.assertRegex(str(error), 'message 3 .* needs the argument owner')
+        self.assertEqual(self.column(), 'a')
+        self.start(log, apply=apply, owner=lambda *_: 'acme').caught_up()
+        self.assertEqual(self.column(), 'a pay')
+
+    def test_may_still_be_applied_after_a_refusal_of_their_size(self) -> None:
+        log = Log()
+        log.error = diseq.Error('too large', code='too-large', status=413)
+        self.assertTrue(self.assert_fails('too-large', submit, self.start(log), 'a', 'k').may_become_final)
 
 
 class Versions(ReplicaCase):
@@ -101,6 +119,25 @@ class Versions(ReplicaCase):
         with self.assertLogs('diseq'):
             log.add(Message('1', 'app'))
             self.assertIn('must not fall below 2', str(self.assert_fails('apply-failed', upgraded.join)))
+
+    def test_each_message_that_raises_one_is_checked_although_its_statement_is_cached(self) -> None:
+        for case, blocks in enumerate([['1 a 2 b'], ['1 a', '2 b']]):
+            log, db = Log(blocks[0]), self.open(f'{self.file}{case}')
+            with self.assertLogs('diseq'):
+                replica = self.start(log, db, apply=versioned)
+                for block in blocks[1:]:
+                    replica.caught_up()
+                    log.add(*Log(block).blocks[0])
+                self.assertEqual(self.assert_fails('outdated', replica.join).entry.number, 3)
+
+    def test_version_0_and_the_counters_are_part_of_the_digest_of_the_tables(self) -> None:
+        def init(db: Any) -> None:
+            db.execute('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
+            db.execute('INSERT INTO lines DEFAULT VALUES')
+            db.execute('DELETE FROM lines')
+
+        both = [self.start(Log(), self.open(':memory:'), init=init, strict=strict) for strict in [None, True]]
+        self.assertEqual([each.digest()['tables'] for each in both], TABLES['counters']['digests'])
 
     def test_submit_refuses_new_keys_at_version_0(self) -> None:
         log = Log('a')
@@ -159,7 +196,8 @@ class EarlierRequests(ReplicaCase):
     def test_are_sent_as_they_were_signed_unless_they_have_expired(self) -> None:
         request, log = Log().sign(Message('pay', 'app', 1), SENDER), Log('a', 'b')
         self.assertEqual((submit(self.holding(log, request), 'pay', 'k'), log.sent), (3, [request]))
-        self.assert_fails('expired', submit, self.holding(Log('a', 'b', 'c'), request), 'pay', 'k')
+        expired = self.assert_fails('expired', submit, self.holding(Log('a', 'b', 'c'), request), 'pay', 'k')
+        self.assertFalse(expired.may_become_final)
 
     def test_hold_after_a_rotation_and_are_not_another_members(self) -> None:
         def after_rotation(former_owner: str | None) -> object:

@@ -96,6 +96,7 @@ export function positionOf(state: MessageState): MessagePosition {
 
 /** Only a program that reads `text` pays for decoding it. */
 const textProperty = {
+  configurable: true,
   enumerable: true,
   get(this: Entry): string {
     return decoder.decode(this.content)

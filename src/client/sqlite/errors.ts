@@ -1,13 +1,13 @@
 import type { Entry } from '../connect/index.ts'
 
 export type ReplicaErrorCode =
-  /** The request's `expiresAt` has passed, and it was not applied. Its key is still usable. */
+  /** The request's `expiresAt` has passed, and it was not applied by then. Its key is still usable. */
   | 'expired'
   /** The key belongs to a request with another namespace or content. */
   | 'key-conflict'
   /** `apply` or `owner` threw, or broke a rule. The replica has stopped before that message. */
   | 'apply-failed'
-  /** The log needs later rules than the option `version`; or, from `submit`, the rules are still at version 0. */
+  /** The log needs later rules than the option `version`, or the option `owner`; or, from `submit`, the rules are still at version 0. */
   | 'outdated'
   /** The database or its connection is not fit for this replica. */
   | 'bad-database'
@@ -19,7 +19,7 @@ export class ReplicaError extends Error {
   override readonly name = 'ReplicaError'
   /** What went wrong. */
   readonly code: ReplicaErrorCode
-  /** From `submit`: whether the request may have been applied, or may still be. */
+  /** From `submit`: whether the request may have been applied, or may still be, through any call with its key. */
   readonly mayBecomeFinal: boolean
   /** The message before which the replica stopped. The error of `apply` is the `cause`. */
   declare readonly entry?: Entry
@@ -27,7 +27,7 @@ export class ReplicaError extends Error {
   constructor(code: ReplicaErrorCode, message: string, failure?: { cause?: unknown; entry: Entry }) {
     super(message, failure)
     this.code = code
-    this.mayBecomeFinal = code !== 'expired' && code !== 'key-conflict'
+    this.mayBecomeFinal = code !== 'key-conflict'
     // Not enumerable, so that a logged error does not include the message's data and cursor.
     Object.defineProperty(this, 'entry', { value: failure?.entry })
   }
@@ -35,4 +35,10 @@ export class ReplicaError extends Error {
 
 export function badDatabase(why: string): ReplicaError {
   return new ReplicaError('bad-database', why)
+}
+
+export function missingOwner(user: string): TypeError {
+  return new TypeError(
+    `${user} needs the option owner, which names the member of a signing key; if keys never rotate, pass owner: (db, sender) => sender`,
+  )
 }

@@ -2,12 +2,15 @@
 import { concatBytes } from '@noble/hashes/utils.js'
 import { sha256 } from '#crypto'
 import { fromHex } from '../../crypto/portable/hex.ts'
+import { assert } from '../../util/assert.ts'
 import type { Entry } from '../connect/index.ts'
 import type { Sql } from './sql.ts'
 
 const encoder = new TextEncoder()
 const tag = encoder.encode('\x0fdiseq/1/request')
 export const headerBytes = tag.length + 32
+/** Reused, because allocating a short input costs more than hashing it. */
+const scratch = new Uint8Array(4_096)
 
 /** The outcome that is stored, and digested, for a message whose key was known. No JSON text is empty. */
 export const repeatOutcome = ''
@@ -30,8 +33,12 @@ export function hashOfKey(key: string): Uint8Array {
 }
 
 export function hashOfRequest(namespace: string, content: Uint8Array): Uint8Array {
-  const name = encoder.encode(namespace)
-  return sha256(concatBytes(Uint8Array.of(name.length), name, content))
+  const maxBytes = 1 + 3 * namespace.length + content.length
+  const input = maxBytes <= scratch.length ? scratch : new Uint8Array(maxBytes)
+  const { written } = encoder.encodeInto(namespace, input.subarray(1))
+  input[0] = written
+  input.set(content, 1 + written)
+  return sha256(input.subarray(0, 1 + written + content.length))
 }
 
 export function withHeader(keyHash: Uint8Array, content: Uint8Array): Uint8Array {
@@ -46,23 +53,32 @@ export function keyHashIn({ sender, content }: Entry): Uint8Array | undefined {
 }
 
 /** The owner's record comes first: a new signing key may have been rejected for this key before it was admitted. A signing
- *  key is a BLOB and an owner is TEXT, so no name can take the keys of a signing key. */
-export function firstUseOf(sql: Sql, { sender, owner, keyHash }: KeyedRequest): FirstUse | undefined {
-  const query = 'SELECT request, number FROM diseq_keys WHERE holder = ? AND key = ?'
-  const row = (owner !== null && sql.row(query, owner, keyHash)) || sql.row(query, fromHex(sender), keyHash)
+ *  key is a BLOB and an owner is TEXT, so no name can take the keys of a signing key.
+ *  @param before only a message with a lower number counts. */
+export function firstUseOf(
+  sql: Sql,
+  { sender, owner, keyHash }: KeyedRequest,
+  before = Number.MAX_SAFE_INTEGER,
+): FirstUse | undefined {
+  const query = 'SELECT request, number FROM diseq_keys WHERE holder = ? AND key = ? AND number < ?'
+  const row = sql.row(query, owner, keyHash, before) ?? sql.row(query, fromHex(sender), keyHash, before)
   return row && { requestHash: row.request as Uint8Array, number: Number(row.number) }
 }
 
-/** A repeat is recorded too, so that its signing key finds the first outcome even after it has lost its owner. */
-export function recordUse(sql: Sql, { sender, owner, keyHash }: KeyedRequest, first: FirstUse): void {
-  const insert = sql.prepared('REPLACE INTO diseq_keys VALUES (?, ?, ?, ?)')
-  insert.run(fromHex(sender), keyHash, first.requestHash, first.number)
-  if (owner !== null) insert.run(owner, keyHash, first.requestHash, first.number)
+/** Records a use under the signing key and the owner, unless they have one. False if either had. */
+export function recordUse(sql: Sql, { sender, owner, keyHash }: KeyedRequest, use: FirstUse): boolean {
+  // This also ignores the row of a missing owner.
+  const insert = sql.prepared('INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?), (?, ?, ?, ?)')
+  const fields = [keyHash, use.requestHash, use.number]
+  const { changes } = insert.run(fromHex(sender), ...fields, owner, ...fields) as { changes: number | bigint }
+  return Number(changes) === (owner === null ? 1 : 2)
 }
 
-/** An earlier use of the key by that owner stays the first. */
-export function recordForNewOwner(sql: Sql, owner: string, keyHash: Uint8Array, use: FirstUse): void {
+/** Gives both records the first use, so that the signing key finds the first outcome even after it has lost its owner. */
+export function recordRepeat(sql: Sql, request: KeyedRequest, number: number): void {
+  const first = firstUseOf(sql, request, number)
+  assert(first !== undefined, 'a repeat has a first use')
   sql
-    .prepared('INSERT OR IGNORE INTO diseq_keys VALUES (?, ?, ?, ?)')
-    .run(owner, keyHash, use.requestHash, use.number)
+    .prepared('UPDATE diseq_keys SET request = ?, number = ? WHERE holder IN (?, ?) AND key = ?')
+    .run(first.requestHash, first.number, fromHex(request.sender), request.owner, request.keyHash)
 }

@@ -2,10 +2,10 @@
 import type { Connection, Entry } from '../connect/index.ts'
 import { subjectOf } from '../consumer/cursor.ts'
 import { refuseOthers } from './calls.ts'
+import { missingOwner } from './errors.ts'
 import type { Outcome } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import { Replica } from './replica.ts'
-import { missingOwner } from './requests.ts'
 import type { Program } from './rules.ts'
 import { Store } from './store.ts'
 
@@ -19,7 +19,8 @@ export interface ReplicateOptions<Db, Result> {
   /** Writes the initial state, once for each database. */
   readonly init?: ((db: Db) => unknown) | undefined
   /** Names the member that a signing key belongs to, by the tables, or returns nothing. A member's request keys hold
-   *  across its signing keys. It may return `sender` itself. `submit` and `version` need it. */
+   *  across its signing keys. It may return `sender` itself. `submit` and `version` need it, and a replica without it
+   *  stops before the first request that changes the tables. */
   readonly owner?: ((db: Db, sender: string) => string | null | undefined) | undefined
   /** The highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica stops before
    *  a message that raises `diseq_rules.version` above it. */

@@ -11,7 +11,7 @@ import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
 import { EarlierRequest } from './earlier-requests.ts'
-import { ReplicaError } from './errors.ts'
+import { missingOwner, ReplicaError } from './errors.ts'
 import { firstUseOf, hashOfKey, hashOfRequest, withHeader } from './keys.ts'
 import { positionIn } from './queries.ts'
 import { busyPauseMs, type Sql } from './sql.ts'
@@ -63,12 +63,6 @@ const atVersion0 =
   'submit takes no new keys at version 0 of the rules, because a member on an earlier release would misread them; ' +
   'upgrade every member, give all the options owner and version: 1, and then send a signed message for which apply sets diseq_rules.version to 1'
 
-export function missingOwner(user: string): TypeError {
-  return new TypeError(
-    `${user} needs the option owner, which names the member of a signing key; if keys never rotate, pass owner: (db, sender) => sender`,
-  )
-}
-
 export class Requests {
   readonly #diseq: Connection
   readonly #store: Store
@@ -95,7 +89,7 @@ export class Requests {
       )
     } catch (error) {
       // The client knows only of this call's message, but an earlier call may have sent the same key.
-      if (error instanceof ClientError && error.status !== 413) Object.assign(error, { mayBecomeFinal: true })
+      if (error instanceof ClientError) Object.assign(error, { mayBecomeFinal: true })
       throw error
     }
   }
@@ -248,7 +242,9 @@ export class Requests {
     const outcome = await this.#outcomeBy(call, final ?? expiresAt, find)
     if (outcome !== null) return outcome
     if (final !== undefined || earlier.mayBePruned(this.#sql)) throw pruned(request)
-    throw new ReplicaError('expired', `${nameOf(request)} of version 0 has expired; submit it with a new key`)
+    // A key of version 0 has only that one message.
+    const sentence = `${nameOf(request)} of version 0 has expired; submit it with a new key`
+    throw Object.assign(new ReplicaError('expired', sentence), { mayBecomeFinal: false })
   }
 }
 

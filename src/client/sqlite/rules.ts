@@ -1,18 +1,10 @@
 // Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
 // python/diseq/_replica_rules.py is its counterpart.
 import type { Entry } from '../connect/index.ts'
-import { readJson } from '../connect/json.ts'
+import { consumedOf } from '../connect/messages.ts'
 import { withPortableBindings } from './bindings.ts'
-import { badDatabase, ReplicaError } from './errors.ts'
-import {
-  firstUseOf,
-  hashOfRequest,
-  headerBytes,
-  keyHashIn,
-  recordForNewOwner,
-  recordUse,
-  repeatOutcome,
-} from './keys.ts'
+import { badDatabase, missingOwner, ReplicaError } from './errors.ts'
+import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import type { Sql } from './sql.ts'
@@ -27,9 +19,6 @@ export interface Program {
   readonly version: number
 }
 
-/** A byte order mark is part of a message, as in Python. */
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-
 export class Rules {
   readonly #sql: Sql
   readonly #program: Program
@@ -37,13 +26,19 @@ export class Rules {
   readonly #view: SqliteDatabase
   /** The database's version, during `run`. */
   #version = 0
+  #hasDeniedWrite = false
 
   /** @param isShared whether the program has the connection itself. */
   constructor(sql: Sql, program: Program, isShared: boolean) {
     this.#sql = sql
     this.#program = program
     this.#strictness = new Strictness(sql, isShared)
-    this.#view = withPortableBindings(sql.db, (text) => this.#strictness.notice(text))
+    this.#view = withPortableBindings(sql.db, {
+      onSql: (text) => this.#strictness.notice(text),
+      onError: (error) => {
+        this.#hasDeniedWrite ||= Object(error).message === 'attempt to write a readonly database'
+      },
+    })
   }
 
   /** Runs work that calls `init` or `outcomeOf`, in an open transaction. */
@@ -88,14 +83,15 @@ export class Rules {
     if (keyHash === undefined) return this.#apply(entry, entry.content)
     const [sender, content] = [entry.sender as string, entry.content.subarray(headerBytes)]
     const request = { sender, owner: this.ownerOf(sender), keyHash }
-    const first = firstUseOf(this.#sql, request)
     const own = { requestHash: hashOfRequest(entry.namespace, content), number: entry.number }
-    recordUse(this.#sql, request, first ?? own)
-    if (first) return repeatOutcome
+    if (!recordUse(this.#sql, request, own)) {
+      recordRepeat(this.#sql, request, entry.number)
+      return repeatOutcome
+    }
+    if (this.#program.owner === undefined) return this.#applyWithoutOwner(entry, content)
     const outcome = this.#apply(entry, content)
     // The request may have admitted its own sender.
-    const owner = request.owner === null ? this.ownerOf(sender) : null
-    if (owner !== null) recordForNewOwner(this.#sql, owner, keyHash, own)
+    if (request.owner === null) recordUse(this.#sql, { ...request, owner: this.ownerOf(sender) }, own)
     return outcome
   }
 
@@ -105,6 +101,22 @@ export class Rules {
     throw new TypeError('owner must return a string without NUL, or nothing for an unknown sender')
   }
 
+  /** Only `owner` can tell whether a request repeats one of another signing key, so without it, no request may write.
+   *  One that the rules reject does not stop the replica, because any outsider can send that. */
+  #applyWithoutOwner(entry: Entry, content: Uint8Array): string {
+    this.#hasDeniedWrite = false
+    this.#sql.db.exec('PRAGMA query_only = ON')
+    try {
+      const outcome = this.#apply(entry, content)
+      if (!this.#hasDeniedWrite) return outcome
+    } catch (error) {
+      if (!this.#hasDeniedWrite) throw error
+    } finally {
+      this.#sql.db.exec('PRAGMA query_only = OFF')
+    }
+    throw new ReplicaError('outdated', missingOwner('every member, even one that only reads,').message)
+  }
+
   #apply(entry: Entry, content: Uint8Array): string {
     return canonicalJson(this.#program.apply(this.#view, entryWith(entry, content)) ?? null)
   }
@@ -112,17 +124,17 @@ export class Rules {
 
 /** The message as `apply` sees it. Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
 function entryWith(entry: Entry, content: Uint8Array): Entry {
-  if (content === entry.content && !content.includes(0) && !entry.namespace.includes('\0')) return entry
+  const hasNul = content.includes(0) || entry.namespace.includes('\0')
+  if (content === entry.content && !hasNul) return entry
+  // A spread would decode the text, which costs more than the rest of the copy.
+  const fields: Record<string, unknown> = {}
+  for (const name in entry) if (name !== 'text') fields[name] = entry[name as keyof Entry]
+  fields.content = content
+  const copy = consumedOf(fields as unknown as Entry) as Entry
+  if (!hasNul) return copy
   const replaced = (text: string) => text.replaceAll('\0', '\ufffd')
-  const copy = {
-    ...entry,
-    content,
-    namespace: replaced(entry.namespace),
-    text: replaced(decoder.decode(content)),
-  }
-  return Object.defineProperty(copy, 'json', {
-    get: () => readJson(content),
-    set: (value: unknown) => Object.defineProperty(copy, 'json', { value, writable: true, enumerable: true }),
-    configurable: true,
+  return Object.defineProperties(copy, {
+    namespace: { value: replaced(copy.namespace) },
+    text: { value: replaced(copy.text) },
   })
 }

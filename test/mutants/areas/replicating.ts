@@ -107,13 +107,22 @@ export default [
   },
   {
     name: 'repeated-key-applied',
-    patch: { file: 'client/sqlite/rules.ts', from: 'if (first) return', to: 'if (false) return' },
+    patch: { file: 'client/sqlite/rules.ts', from: 'return repeatOutcome', to: '' },
     killedBy: 'although it is repeated from an empty file',
   },
   {
     name: 'key-lost-at-a-rotation',
-    patch: { file: 'client/sqlite/rules.ts', from: 'owner: this.ownerOf(sender)', to: 'owner: null' },
+    patch: {
+      file: 'client/sqlite/rules.ts',
+      from: 'sender, owner: this.ownerOf(sender)',
+      to: 'sender, owner: null',
+    },
     killedBy: "a key holds across an owner's signing keys",
+  },
+  {
+    name: 'request-applied-without-owner',
+    patch: { file: 'client/sqlite/rules.ts', from: 'this.#program.owner === undefined', to: 'false' },
+    killedBy: 'a replica without owner stops before a request that writes',
   },
   {
     name: 'header-read-at-version-0',

@@ -154,7 +154,7 @@ test('a request is signed again when the replica passes its last block, unless i
   await atTip()
   assert.equal(log.sent.length, 2)
   log.add()
-  await assert.rejects(limited, { code: 'expired', mayBecomeFinal: false })
+  await assert.rejects(limited, { code: 'expired', mayBecomeFinal: true })
   assert.deepEqual(await lost, { text: 'lost', count: 1 })
   assert.deepEqual(await submit('limited', 'limited'), { text: 'limited', count: 2 })
 })
@@ -171,6 +171,29 @@ test('submit and version need the option owner, which must return a name', async
   log.add(await log.connect().sign(keyed('k', 'a')))
   const { replica } = start(t, log, ':memory:', { owner: () => 7 as never })
   await assert.rejects(replica.join(), { code: 'apply-failed', message: /owner must return a string/ })
+})
+
+test('a replica without owner stops before a request that writes, even if its rules catch errors, and resumes with owner', async (t) => {
+  silence(t)
+  const log = logOf('a')
+  for (const sender of 'cab') log.add(await log.connect(sender).sign(keyed('k', 'pay')))
+  const forMembers = (db: DatabaseSync, entry: Entry) =>
+    entry.sender?.[0] === 'c' ? 'outsider' : append(db, entry)
+  const catching = (db: DatabaseSync, entry: Entry) => {
+    try {
+      return forMembers(db, entry)
+    } catch {
+      return 'taken'
+    }
+  }
+  for (const apply of [forMembers, catching]) {
+    const file = aFile(t)
+    const { replica, lines } = start(t, log, file, { apply, owner: undefined })
+    await assert.rejects(replica.join(), { code: 'outdated', message: /message 3 .* needs the option owner/ })
+    assert.deepEqual([lines(), replica.status.number], ['a', 2])
+    await start(t, log, file, { apply, owner }).atTip()
+    assert.equal(lines(), 'a pay')
+  }
 })
 
 /** A message that is a number sets the version. */
@@ -248,7 +271,7 @@ test('a request ends at a refusal, at its signal and at close', async (t) => {
   const log = logOf()
   const { replica, submit } = start(t, log)
   log.onSend = () => Promise.reject(new ClientError('refused', 'too large', { node: 'node', status: 413 }))
-  await assert.rejects(submit('a', 'k'), { status: 413 })
+  await assert.rejects(submit('a', 'k'), { status: 413, mayBecomeFinal: true })
   log.onSend = () => undefined
   const caller = new AbortController()
   const aborted = replica.submit({ namespace: 'app', data: 'a' }, { key: 'k', signal: caller.signal })
