@@ -1,6 +1,7 @@
 """The blocking client in whole programs: with threads, forks, signals, log handlers and finalizers."""
 
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -34,11 +35,11 @@ class Programs(unittest.TestCase):
         self.program = subprocess.Popen(command, stdin=-1, stdout=-1, stderr=-1, text=True)
         self.addCleanup(self.program.kill)
 
-    def finish(self, text: str = '') -> str:
-        """Expects a clean exit, also without a warning of an unclosed resource."""
+    def finish(self, text: str = '', noise: str = '') -> str:
+        """Expects a clean exit, also without a warning of an unclosed resource. `noise` matches a library's output."""
         out, err = self.program.communicate(text, timeout=PATIENCE_SECONDS)
         # The development mode reports slow callbacks.
-        problems = [line for line in err.splitlines() if not line.startswith('Executing <')]
+        problems = [line for line in re.sub(noise, '', err).splitlines() if not line.startswith('Executing <')]
         self.assertEqual((self.program.returncode, problems), (0, []), err)
         return out
 
@@ -236,7 +237,7 @@ class Programs(unittest.TestCase):
         self.finish()
         self.assertEqual(self.node.stored, [b'a'])
 
-    def check_green_threads(self, patch: str) -> None:
+    def check_green_threads(self, patch: str, noise: str = '') -> None:
         """Two greenlets send and two consume, while the main one uses asyncio."""
         self.node.is_open.clear()
         code = """
@@ -266,7 +267,7 @@ class Programs(unittest.TestCase):
         self.start(code, f"import warnings; warnings.simplefilter('ignore'); {patch}")
         self.assertEqual([self.program.stdout.readline() for _ in range(3)], ['0\n', '0\n', 'waiting\n'])
         self.node.is_open.set()
-        self.finish()
+        self.finish(noise=noise)
         self.assertCountEqual(self.node.stored, [b'a', b'b', b'child', b'parent'])
 
     @unittest.skipUnless(find_spec('gevent'), 'gevent is not installed')
@@ -281,11 +282,14 @@ class Programs(unittest.TestCase):
     def test_gevent_may_patch_after_the_first_call(self) -> None:
         first_call = 'import diseq; from diseq._background import background; diseq.Client("http://a").close()'
         patch = 'old = background(); from gevent import monkey; monkey.patch_all(); assert background() is not old'
-        self.check_green_threads(f'{first_call}; {patch}')
+        # gevent prints this at a fork if any thread is older than its patch.
+        noise = r'Exception ignored in atfork .*gevent.*\nTraceback.*\n(  .*\n)+TypeError: .*_set_done.*\n'
+        self.check_green_threads(f'{first_call}; {patch}', noise)
 
     @unittest.skipUnless(find_spec('eventlet'), 'eventlet is not installed')
     def test_under_eventlet_the_program_sees_no_event_loop(self) -> None:
-        self.check_green_threads('import eventlet; eventlet.monkey_patch()')
+        # eventlet prints this as it patches, before the package is imported.
+        self.check_green_threads('import eventlet; eventlet.monkey_patch()', r'\A1 RLock\(s\) were not greened.*\n')
 
     def test_threads_do_not_wait_out_each_others_timeouts(self) -> None:
         self.node.is_open.clear()

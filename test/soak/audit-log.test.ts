@@ -13,14 +13,14 @@ import { sourceCommandFile } from '../support/command.ts'
 import { root } from '../support/manual/steps.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
-import { lacksPython, pythonVerifier } from '../support/python.ts'
+import { clientPython, lacksPythonClient, pythonVerifier } from '../support/python.ts'
 import { SignerProcess } from '../support/signer-process.ts'
 import { childEnvironment } from '../support/spawn.ts'
 
 const run = promisify(execFile)
-const python = (...args: string[]) => run('python3', args)
+const python = (...args: string[]) => run(clientPython() ?? 'python3', args)
 const importShortEras = `--import=${new URL('../support/manual/short-eras.mjs', import.meta.url)}`
-const skip = lacksPython('cryptography')
+const skip = lacksPythonClient()
 
 async function output(...args: string[]): Promise<string> {
   const { code, out, err } = await diseq(args)

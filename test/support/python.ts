@@ -8,10 +8,10 @@ export const pythonFolder = fileURLToPath(new URL('../../python', import.meta.ur
 export const pythonVerifier = fileURLToPath(new URL('../../python/diseq_verify.py', import.meta.url))
 export const pythonVectorRunner = fileURLToPath(new URL('../interop/vectors.py', import.meta.url))
 
-/** The reason to skip a test that needs Python, and perhaps a module; false if there is none. */
-export function lacksPython(module = 'sys'): string | false {
-  if (spawnSync('python3', ['-c', `import ${module}`]).status === 0) return false
-  return module === 'sys' ? 'python3 is not installed' : `python3 with ${module} is not installed`
+/** The reason to skip a test that needs Python; false if there is none. */
+export function lacksPython(): string | false {
+  const check = 'import sys; sys.exit(sys.version_info < (3, 15))'
+  return spawnSync('python3', ['-c', check]).status !== 0 && 'python3 is missing, or older than 3.15'
 }
 
 /** A virtual environment with the dependencies of the package `diseq`, for a machine whose python3 lacks them. */
@@ -23,8 +23,7 @@ let found: { readonly python: string | undefined } | undefined
 /** An interpreter that can import the package from the checkout: `PYTHON`, python3, or `cachedPython`, which this
  *  installs if it must. */
 export function clientPython(): string | undefined {
-  const check =
-    'import sys, cryptography; from aiohttp import SocketFactoryType; sys.exit(sys.version_info < (3, 10))'
+  const check = 'import sys, aiohttp, cryptography; sys.exit(sys.version_info < (3, 15))'
   const works = (python: string) => spawnSync(python, ['-c', check]).status === 0
   found ??= {
     python: [process.env.PYTHON ?? 'python3', cachedPython].find(works) ?? [install()].find(works),
@@ -48,6 +47,6 @@ function install(): string {
 export function lacksPythonClient(): string | false {
   return (
     clientPython() === undefined &&
-    'Python 3.10 is not installed, or pip cannot install aiohttp and cryptography'
+    'Python 3.15 is not installed, or pip cannot install aiohttp and cryptography'
   )
 }

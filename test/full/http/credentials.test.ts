@@ -18,7 +18,7 @@ import { freePorts } from '../../support/free-ports.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
 import { nginxFileOf, startNginx, withoutNginx } from '../../support/programs/nginx.ts'
-import { lacksPython } from '../../support/python.ts'
+import { clientPython, lacksPythonClient } from '../../support/python.ts'
 import { childEnvironment, runProgram, spawn } from '../../support/spawn.ts'
 import { waitFor } from '../../support/wait.ts'
 
@@ -88,9 +88,10 @@ async function everyClient(t: TestContext, folder: string, { node, blobApi, env 
     assert.match(await cli(...follow, ...verify), /a"?\n.*b"?\n/)
   })
 
-  await t.test('the Python example', { skip: lacksPython('cryptography') }, async () => {
+  await t.test('the Python example', { skip: lacksPythonClient() }, async () => {
     const key = join(folder, 'key.pem')
-    assert.match(await run('python3', pathOf('examples/write_entry.py'), url, key, namespace, 'c'), /^final/)
+    const python = clientPython() ?? 'python3'
+    assert.match(await run(python, pathOf('examples/write_entry.py'), url, key, namespace, 'c'), /^final/)
   })
 
   await t.test('the blob proxy, which also hides a password from ps', async (t) => {
