@@ -159,7 +159,7 @@ export class NatsConnection {
     const options = { verbose: false, pedantic: false, headers: true, no_responders: true, echo: true }
     this.#socket.write(`CONNECT ${JSON.stringify(options)}\r\n`)
     this.subscribe(`${this.#inbox}.*`, (messages) => this.#takeAnswers(messages))
-    this.#socket.on('data', (chunk) => {
+    this.#socket.on('data', (chunk: Buffer) => {
       try {
         this.#take(reader.take(chunk))
       } catch (error) {

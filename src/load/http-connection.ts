@@ -50,7 +50,7 @@ class HttpConnection {
     socket.setTimeout(replyTimeoutMs, () => {
       if (this.#waiting !== undefined) socket.destroy(new Error('request timed out'))
     })
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       try {
         this.#onData(chunk)
       } catch (error) {

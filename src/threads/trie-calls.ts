@@ -69,7 +69,11 @@ export type Failure =
   | { readonly kind: 'storage'; readonly code: StorageCode; readonly message: string }
   | { readonly kind: 'other'; readonly message: string; readonly stack: string | undefined }
 
-type SystemError = Pick<NodeJS.ErrnoException, 'message' | 'code' | 'errno'>
+interface SystemError {
+  readonly message: string
+  readonly code: string | undefined
+  readonly errno: number | undefined
+}
 
 /** The data of many messages in one buffer, which is transferred to the other thread without copying. */
 interface PackedData {

@@ -103,7 +103,7 @@ export class TrieThread implements RepairableTrie {
     this.#height = height
     this.#top = top
     worker.on('message', (answer: Answer) => this.#settle(answer))
-    worker.on('error', (error) => this.#fail(error))
+    worker.on('error', (error: Error) => this.#fail(error))
     worker.on('messageerror', (error) => this.#fail(error))
     worker.on('exit', () => this.#fail(new Error('it exited')))
   }
