@@ -1,4 +1,4 @@
-# Scrapes the closed node on this server; see docs/run/launch.md. alerts.yml and diseq.token are beside this file.
+# Scrapes the closed node on this server; see docs/run/service.md. alerts.yml and diseq.token are beside this file.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { type BaseIdentity, quietly, restrictRoot } from '../home/root-access.ts'
 import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
-import { asIdentity, currentRestriction, dropRoot, type IsMounted, reachable } from '../storage/identity.ts'
+import { asIdentity, currentRestriction, dropRoot, reachable } from '../storage/identity.ts'
 import { folder, hasDefaultNode } from './command.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -34,14 +34,8 @@ export async function restrictRootFor(command: Command, terminal: Terminal): Pro
     // Commands accept a path in quotes or with a tilde, and a validator's record as PATH=POWER.
     .flatMap((value) => [value, withHomeFolder(plainValue(value)), value.replace(/=\d+$/, '')])
   const base = baseIdentities[group] ?? baseIdentityOf(command)
-  let isMounted: IsMounted | undefined
-  const release = restrictRoot(home, base, chosenPaths, (directory) => isMounted?.(directory) === true)
+  const release = restrictRoot(home, base, chosenPaths)
   const root = currentRestriction()?.root
-  // Loaded only under a restriction, so that other commands start no slower.
-  if (root !== undefined)
-    isMounted = await asIdentity(root, async () =>
-      (await import('../systemd/index.ts')).mountsFor({ root: '/' }, home),
-    )
   if (root === undefined || base === 'root') return release
   const hooks = canReadProgram() ? undefined : await asIdentity(root, () => loadLateModules(group))
   if (command.getOptionValue('home') === home)

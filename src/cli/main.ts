@@ -21,11 +21,23 @@ if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
   const { refusalOfArguments } = await import('./arguments.ts')
   const args = process.argv.slice(2)
   const terminal = processTerminal()
-  const refusal = refusalOfArguments(args)
+  const refusal = refusalOfArguments(args) ?? (await refusalOfServiceSettings())
   if (refusal !== undefined) terminal.note(`diseq: ${refusal}`)
   const code = refusal === undefined ? await runCli(args, terminal) : 2
   // Do not reset the exit code to 0: it may already be set, for example after a terminal hangup.
   if (code !== 0) process.exitCode = code
   // Force an exit once the output is flushed, so that a hung component cannot leave an orphaned process.
   process.stdout.write('', () => setTimeout(() => process.exit(), lingerMs).unref())
+}
+
+/** A process of the systemd service reads its settings file itself, because systemd skips what it cannot parse. */
+async function refusalOfServiceSettings(): Promise<string | undefined> {
+  if (process.env.CREDENTIALS_DIRECTORY === undefined) return undefined
+  const { loadServiceVariables } = await import('../systemd/environment-file.ts')
+  try {
+    loadServiceVariables(process.env)
+    return undefined
+  } catch (error) {
+    return (error as Error).message
+  }
 }

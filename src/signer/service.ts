@@ -24,7 +24,7 @@ import type {
 import { Failover } from './failover.ts'
 import { type SignerState, signerProtocol } from './wire.ts'
 
-export interface SignerLog {
+interface SignerLog {
   info(fields: object, text: string): void
   warn(fields: object, text: string): void
   error(fields: object, text: string): void

@@ -1,5 +1,9 @@
-// Reads and writes the files of systemd's `EnvironmentFile=`. They look like shell scripts, but systemd silently drops a
-// line that it does not understand, such as `export DISEQ_CLOSED=on`.
+// Reads and writes diseq.env and backup.env. They have the syntax of systemd's `EnvironmentFile=`, but where systemd skips
+// a line or a whole file, such as `export DISEQ_CLOSED=on`, DISEQ refuses to go on.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { exists } from '../storage/whole-file.ts'
+import { errorCode } from '../util/errors.ts'
 import { ServiceError } from './system.ts'
 
 interface Entry {
@@ -74,10 +78,27 @@ export function firstFaultIn(path: string, file = ''): string | undefined {
   return undefined
 }
 
-/** @throws ServiceError if systemd would misread a line of this environment file. */
-export function requireNoFault(path: string, file: string | undefined): void {
-  const fault = firstFaultIn(path, file)
+/** @param name what errors call the file. @throws ServiceError if the file is missing or has a faulty line. */
+export function readVariables(path: string, name = path): Record<string, string> {
+  let file: string
+  try {
+    file = readFileSync(path, 'utf8')
+  } catch (error) {
+    if (errorCode(error) !== 'ENOENT') throw error
+    throw new ServiceError(
+      `${name}: settings file not found; mount its disk or restore it, or create an empty one if it had no settings`,
+    )
+  }
+  const fault = firstFaultIn(name, file)
   if (fault !== undefined) throw new ServiceError(fault)
+  return variablesIn(file)
+}
+
+/** Reads diseq.env in a process of the service, whose unit passes that file as a credential. @throws ServiceError */
+export function loadServiceVariables(env: NodeJS.ProcessEnv): void {
+  const path = join(env.CREDENTIALS_DIRECTORY ?? '', 'diseq.env')
+  if (!env.CREDENTIALS_DIRECTORY || !exists(path)) return
+  for (const [name, value] of Object.entries(readVariables(path, '/etc/diseq/diseq.env'))) env[name] ??= value
 }
 
 /** An environment file with this variable set, and everything else as it was. @throws ServiceError */

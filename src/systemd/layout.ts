@@ -1,17 +1,21 @@
 // Where a server keeps the files of its services.
-import { dirname, join, normalize } from 'node:path'
+import { join } from 'node:path'
+
+export const serviceUser = 'diseq'
 
 export const units = {
   node: 'diseq.service',
   clock: 'diseq-clock.service',
   backup: 'diseq-backup.service',
   timer: 'diseq-backup.timer',
-  changes: 'diseq-backup.path',
-  configChanges: 'diseq-backup-config.path',
-  guardChanges: 'diseq-backup-guards.path',
-  denialChanges: 'diseq-backup-denials.path',
-  accountChanges: 'diseq-backup-accounts.path',
+  changes: 'diseq-changes.service',
+  changesTimer: 'diseq-changes.timer',
 } as const
+
+/** Release 0.9.0 and earlier watched the files with these units. */
+export const retiredUnits = ['', '-config', '-guards', '-denials', '-accounts'].map(
+  (part) => `diseq-backup${part}.path`,
+)
 
 export type Layout = ReturnType<typeof layoutOf>
 
@@ -27,21 +31,21 @@ export function layoutOf(root: string) {
     password: at('etc/diseq/backup.password'),
     monitorToken: at('etc/diseq/prometheus.token'),
     profile: at('etc/profile.d/diseq.sh'),
-    prometheus: {
-      config: at('etc/prometheus/prometheus.yml'),
-      alerts: at('etc/prometheus/alerts.yml'),
-      token: at('etc/prometheus/diseq.token'),
-      flags: at('etc/default/prometheus'),
-    },
+    prometheus: at('etc/prometheus'),
+    prometheusFlags: at('etc/default/prometheus'),
     unit,
     /** Drop-ins apply in the order of their names, so the `override.conf` of `systemctl edit` has the last word. */
     generated: (name: string) => `${unit(name)}.d/10-install.conf`,
+    /** Release 0.9.0 and earlier moved an operator's edits of a unit here. */
     adopted: (name: string) => `${unit(name)}.d/20-adopted.conf`,
   }
 }
 
-/** The subdirectories of the settings directory that lead to a file, outermost first. */
-export function subdirectoriesTo(path: string, layout: Layout): string[] {
-  const parent = dirname(normalize(path))
-  return parent.startsWith(`${layout.settings}/`) ? [...subdirectoriesTo(parent, layout), parent] : []
+/** Whether the node's sandbox (`ProtectHome=` and `PrivateTmp=`) hides this path. */
+export function isHidden(path: string): boolean {
+  return /^\/(home|root|run\/user|tmp|var\/tmp)(\/|$)/.test(path)
+}
+
+export function isInside(path: string, directory: string): boolean {
+  return `${path}/`.startsWith(`${directory}/`)
 }

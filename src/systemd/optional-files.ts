@@ -1,9 +1,13 @@
 // Reads files and directories that may be missing.
-import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs'
+import { lstatSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs'
 import { errorCode } from '../util/errors.ts'
 
 export function namesIn(directory: string): string[] {
   return ifThere(() => readdirSync(directory).sort()) ?? []
+}
+
+export function textOf(path: string): string | undefined {
+  return ifThere(() => readFileSync(path, 'utf8'))
 }
 
 export function statsOf(path: string): Stats | undefined {

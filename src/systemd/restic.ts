@@ -1,10 +1,9 @@
-// Runs restic, version 0.12 or newer, on a repository that other nodes may share.
+// Runs restic, version 0.12 or newer, and keeps the secrets in a repository's address out of its messages.
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import type { Writable } from 'node:stream'
 import { isJson } from '../util/json.ts'
-import { LockAges } from './lock-ages.ts'
 import { ifThere, namesIn } from './optional-files.ts'
 import {
   inPrivateDirectory,
@@ -29,15 +28,8 @@ interface Options {
   readonly password?: Password | undefined
   /** Reports what a long wait is for. */
   readonly note: (text: string) => void
-  /** Where a job keeps what it has seen of the locks. */
-  readonly lockAgesFile?: string | undefined
-  readonly lockPollMs?: number | undefined
 }
 
-/** restic's own limit. A restic that has failed to replace its lock for this long has stopped its work. */
-const staleLockMs = 30 * 60_000
-const lockPollMs = 10_000
-const lockPollsMax = staleLockMs / lockPollMs + 1
 const warningsMax = 10
 const encodingAdvice = 'percent-encode any special characters in its password'
 
@@ -84,47 +76,37 @@ function passwordMaskFor(address: string): (text: string) => string {
 
 export class Repository {
   readonly #options: Options
-  readonly #lockAges: LockAges
 
   constructor(options: Options) {
     this.#options = options
-    this.#lockAges = new LockAges(options.lockAgesFile)
   }
 
-  /** Runs a command that only reads. It takes no lock, so it neither waits for another node's job nor fails one.
-   *  @param onLine gets the output, which is then not returned. @throws ServiceError */
+  /** Runs a command that only reads. It takes no lock, because a lost server may have left an exclusive one.
+   *  @param onLine receives stdout, which is then not returned. @throws ServiceError */
   read([command = '', ...args]: readonly string[], onLine?: (line: string) => void): Promise<string> {
-    return this.#run([command, '--no-lock', ...args], onLine)
+    return this.#run([command, '--no-lock', ...args], { onLine })
   }
 
-  /** Lists the files without reading them, so it includes damaged ones. @throws ServiceError */
-  async idsOf(kind: 'locks' | 'snapshots'): Promise<string[]> {
-    return ((await this.read(['list', kind])).match(/^[0-9a-f]{64}$/gm) ?? []).sort()
+  /** Writes a directory of a snapshot as a tar archive. @throws ServiceError */
+  async dump(id: string, directory: string, pipeTo: Writable): Promise<void> {
+    await this.#run(['dump', '--no-lock', id, directory], { pipeTo })
   }
 
-  /** Runs a command that takes a lock, unless a running restic holds a conflicting one.
+  /** Lists the snapshots' files without reading them, so it includes damaged ones. @throws ServiceError */
+  async snapshotIds(): Promise<string[]> {
+    return ((await this.read(['list', 'snapshots'])).match(/^[0-9a-f]{64}$/gm) ?? []).sort()
+  }
+
+  /** Runs a command that takes a lock. If another is in the way, restic removes those that it knows to be stale.
    *  @throws RepositoryLocked or another ServiceError */
   async write(args: readonly string[]): Promise<string> {
     try {
       return await this.#run(args)
     } catch (error) {
-      if (!(error instanceof RepositoryLocked && (await this.#removeStaleLocks()))) throw error
+      if (!(error instanceof RepositoryLocked)) throw error
+      await this.#run(['unlock'])
       return this.#run(args)
     }
-  }
-
-  /** Like `write`, but waits for about half an hour, after which the lock of a killed restic is stale. */
-  async writeWhenUnlocked(args: readonly string[]): Promise<string> {
-    for (let polls = 0; polls < lockPollsMax; polls += 1) {
-      try {
-        return await this.write(args)
-      } catch (error) {
-        if (!(error instanceof RepositoryLocked)) throw error
-        if (polls % 6 === 0) this.#options.note(`Waiting for up to half an hour, because ${error.message}`)
-      }
-      await pause(this.#options.lockPollMs ?? lockPollMs)
-    }
-    return this.write(args)
   }
 
   /** Opens the repository that the backups use. If its share is not mounted, a new one would take them on the wrong disk.
@@ -161,20 +143,10 @@ export class Repository {
     }
   }
 
-  /** restic judges a lock by its date and host name, and cannot remove a single one. So it runs only if this server has
-   *  seen every lock unchanged for too long. `--remove-all` would also take a lock that appears at that moment, so it is
-   *  only for invalid ones and those that a clock ahead of this one has dated.
-   *  @returns whether any were removed. */
-  async #removeStaleLocks(): Promise<boolean> {
-    const areStale = async () => this.#lockAges.observe(await this.idsOf('locks')) > staleLockMs
-    if (!(await areStale())) return false
-    // `unlock` may fail on an invalid lock file, which only `--remove-all` removes.
-    await this.#run(['unlock']).catch((error: Error) => this.#options.note(error.message))
-    if (await areStale()) await this.#run(['unlock', '--remove-all'])
-    return true
-  }
-
-  async #run(args: readonly string[], onLine?: (line: string) => void): Promise<string> {
+  async #run(
+    args: readonly string[],
+    output: { readonly onLine?: ((line: string) => void) | undefined; readonly pipeTo?: Writable } = {},
+  ): Promise<string> {
     const { system, variables, password, note } = this.#options
     const address = withoutPassword(variables.RESTIC_REPOSITORY ?? variables.RESTIC_REPOSITORY_FILE ?? '')
     const mask = passwordMaskFor(addressOf(variables))
@@ -185,7 +157,7 @@ export class Repository {
     // Other commands take RESTIC_HOST as a filter, which would hide earlier snapshots and those of other nodes.
     const host = args[0] === 'backup' ? {} : { RESTIC_HOST: undefined }
     const run = (more: Variables) =>
-      system.run(['restic', ...args], { ...variables, ...host, ...more }, { onLine, onErrorLine })
+      system.run(['restic', ...args], { ...variables, ...host, ...more }, { ...output, onErrorLine })
     // The unit always names a password file, and restic refuses a file together with a command.
     const running =
       password === undefined
@@ -208,9 +180,11 @@ export class Repository {
       throw new WrongPassword(
         `${address}: the repository has another password than ${password?.path ?? (variables.RESTIC_PASSWORD_COMMAND ? 'RESTIC_PASSWORD_COMMAND prints' : variables.RESTIC_PASSWORD_FILE)}; name its file with --restic-password-file`,
       )
-    const [lock] = /repository is already locked.*/.exec(outcome.err) ?? []
-    if (lock !== undefined) throw new RepositoryLocked(`the ${lock}`)
-    if (/invalid lock file/.test(cause)) throw new RepositoryLocked('the repository has an invalid lock file')
+    const [lock] = /repository is already locked.*|invalid lock file/.exec(outcome.err) ?? []
+    if (lock !== undefined)
+      throw new RepositoryLocked(
+        `restic reports "${lock}"; if no restic is running, run "restic unlock --remove-all"`,
+      )
     const isMisread = mask(cause) !== cause && !cause.includes(encodingAdvice)
     return outputOf(
       { ...outcome, err: mask(cause) + (isMisread ? ` (${encodingAdvice})` : '') },

@@ -1,33 +1,36 @@
 // The job of the backup unit: a backup on the local disk, a snapshot of it that has been read back from the repository,
-// and the record of both.
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+// and the record of both. The home's owner makes the backup and the record. Root has the secrets, and runs restic.
+import { lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
-import { backUp } from '../home/backup/backup.ts'
-import { type LastBackup, readLastBackup, runningHere, writeLastBackup } from '../home/backup/last-backup.ts'
-import { accountsPathOf, loadSettings } from '../home/config.ts'
+import { isBackup } from '../home/backup/contents.ts'
+import { workName } from '../home/backup/destination.ts'
+import { digestOfBackup } from '../home/backup/digest.ts'
+import { type LastBackup, runningHere } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { peerIdOfHome } from '../home/keys.ts'
-import { quietly, restrictRoot } from '../home/root-access.ts'
-import { inDirectory } from '../home/root-directories.ts'
-import { asOwner, isRestricted, withoutAliases } from '../storage/identity.ts'
 import { filesOfCopy, Room } from '../storage/index.ts'
-import { behindLinks, exists } from '../storage/whole-file.ts'
+import { behindLinks, exists, makeFolderSync } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
 import { suggestion } from '../util/spelling.ts'
-import { firstFaultIn, variablesIn } from './environment-file.ts'
+import { type Attempt, digestOfSettings, writeAttempt } from './backup-trigger.ts'
+import { readVariables } from './environment-file.ts'
 import { units } from './layout.ts'
-import { ifThere, statsOf } from './optional-files.ts'
+import { isSymlink, namesIn, statsOf } from './optional-files.ts'
+import { nodeVariablesIn, otherOwnerOf, type RunTask, withOwnerOf } from './owner-process.ts'
+import type { NodeHome } from './owner-tasks.ts'
+import { chownCommand } from './ownership.ts'
 import { addressOf, Repository, repositoryIdOf } from './restic.ts'
-import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
-import { removeOldSnapshots, storeSnapshot } from './snapshots.ts'
-import { mountsFor } from './survey.ts'
-import { ServiceError, type System, type Variables } from './system.ts'
+import { readSettingFiles, type SettingFiles, stageSettings } from './saved-settings.ts'
+import { checkedParts, checkRepository, keyFilesOf, verifySnapshot } from './snapshot-files.ts'
+import { lastSnapshotOf, listSnapshots, removeOldSnapshots, storeSnapshot } from './snapshots.ts'
+import { inPrivateDirectory, outputOf, ServiceError, type System, type Variables } from './system.ts'
+import { settingsOfUnit, unsavedSettingOf, variablesOfNode } from './unit-settings.ts'
 
 interface Job {
   readonly system: System
-  /** The unit's variables. */
+  /** The unit's variables. The settings files override them. */
   readonly env: Variables
   readonly home: string
+  /** Of the local copy, unless BACKUP_DIR names another. */
   readonly directory: string
   /** Stored in the snapshot beside the backup: the settings directory, and any further paths. */
   readonly others: readonly string[]
@@ -36,193 +39,193 @@ interface Job {
   readonly explain: (error: Error) => string
 }
 
-const roundsMax = 10
-/** In the local copy, which is the job's only directory that the node's user cannot change. */
-const lockAgesName = 'locks.json'
-
-/** The files whose change starts a backup, besides the keys and /etc/diseq, by the unit that watches each. */
-export function watchedFiles(home: string, accountsFile: string): Record<string, string> {
-  const { config, guards, denials } = homePaths(home)
-  return {
-    [units.configChanges]: config,
-    [units.guardChanges]: guards,
-    [units.denialChanges]: denials,
-    [units.accountChanges]: accountsFile,
-  }
+interface Run extends Job {
+  readonly runTask: RunTask
+  /** A directory that only root can enter. */
+  readonly state: string
 }
 
-/** systemd ignores changes while the job runs, so the job repeats itself after one. @throws its last round's error */
-export async function runScheduledBackup(job: Job): Promise<void> {
-  const release = restrictRoot(
-    job.home,
-    'root',
-    [job.env.DISEQ_ACCOUNTS_FILE ?? ''],
-    mountsFor(job.system, job.home),
-  )
-  try {
-    const atStart = variablesInFiles(job)
-    for (let round = 1; ; round += 1) {
-      const current = { ...job, env: withEdits(job.env, atStart, variablesInFiles(job)) }
-      const before = versionsOf(current)
-      const hasChanged = () => versionsOf(current) !== before
-      const error = await backUpOnce(current, () => round === roundsMax && hasChanged()).catch(toError)
-      if (round < roundsMax && hasChanged()) continue
-      if (error !== undefined) throw error
-      return
-    }
-  } finally {
-    release()
-  }
+/** @throws the error that it has recorded in the home. */
+export function runScheduledBackup(job: Job): Promise<void> {
+  const run = (state: string) =>
+    withOwnerOf(job.home, (runTask) => backUpAndRecord({ ...job, runTask, state }), { onWarning: job.print })
+  return job.env.STATE_DIRECTORY ? run(job.env.STATE_DIRECTORY) : inPrivateDirectory(run)
 }
 
-/** @param missesChange whether a file has changed that no further round will store. */
-async function backUpOnce(job: Job, missesChange: () => boolean): Promise<undefined> {
-  const { system, env, home, print, explain } = job
+async function backUpAndRecord(run: Run): Promise<void> {
+  const { home, runTask, print, explain } = run
   const running = runningHere()
-  const earlier = await asOwner(home, readLastBackup)
-  const { time = running.since, hasSucceeded = false, checkedPart = 0, repositoryId } = earlier ?? {}
-  let stored: LastBackup = { time, hasSucceeded, checkedPart, ...(repositoryId && { repositoryId }) }
-  // A failure to write the record must not stop the backup, which matters most when the home's disk is failing.
-  const tryToRecord = (record: LastBackup) => {
-    try {
-      writeLastBackup(home, record)
-    } catch {
-      // The node raises its alarm once the backup is overdue.
-    }
-  }
-  tryToRecord({ ...earlier, ...stored, running })
+  const {
+    failure,
+    note,
+    running: _,
+    ...earlier
+  } = (await runTask('readLastBackup', home)) ?? { time: running.since, hasSucceeded: false }
+  let stored: LastBackup = earlier
+  // A failure to write the record must not stop the backup, which matters most when the home's disk is failing. The node
+  // raises its alarm once the backup is overdue.
+  const tryToRecord = (record: LastBackup) => runTask('writeLastBackup', home, record).catch(() => undefined)
+  await tryToRecord({ ...stored, ...(failure && { failure }), ...(note && { note }), running })
   try {
-    if (!env.RESTIC_REPOSITORY && !env.RESTIC_REPOSITORY_FILE)
-      throw new ServiceError(
-        faultInVariables(job) ??
-          'RESTIC_REPOSITORY is not set; set it in /etc/diseq/backup.env, and run "systemctl start diseq-backup"',
-      )
-    const note = await inCopy(job, async (copy) => {
-      const { files, source } = await copyHome(job, copy)
-      const repository = new Repository({
-        system,
-        variables: env,
-        note: print,
-        lockAgesFile: join(copy, lockAgesName),
-      })
-      const { snapshot, all, summary } = await storeSnapshot(repository, source, files.paths)
-      print(summary.trim())
-      // A part that fails is checked again, so the alarm stays until the damage is repaired.
-      const part = (checkedPart % checkedParts) + 1
-      await checkRepository(repository, part)
-      await verifySnapshot(repository, snapshot.id, files)
-      stored = {
-        time: files.contents.time,
-        hasSucceeded: true,
-        checkedPart: part,
-        repositoryId: repositoryIdOf(env),
-      }
-      tryToRecord({ ...stored, running })
-
-      const [missing] = files.missing
-      if (missing !== undefined)
-        throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
-      const outdated = outdatedVariable(job)
-      if (outdated !== undefined)
-        return `no snapshot is removed, because the job ran with another ${outdated} than /etc/diseq has; run "systemctl start diseq-backup", and check for a drop-in that overrides it`
-      return isRemovalWanted(job)
-        ? removeOldSnapshots(repository, source, { verified: snapshot, all })
-        : undefined
+    const remark = await backUp(run, stored.checkedPart ?? 0, (record) => {
+      stored = record
+      return tryToRecord({ ...record, running })
     })
-    if (missesChange())
-      throw new ServiceError(
-        `the last snapshot lacks a change, because files changed during ${roundsMax} backups in a row; run "systemctl start diseq-backup"`,
-      )
-    if (note !== undefined) print(`Note: ${note}.`)
-    writeLastBackup(home, { ...stored, ...(note !== undefined && { note }) })
+    if (remark !== undefined) print(`Note: ${remark}.`)
+    await runTask('writeLastBackup', home, { ...stored, ...(remark !== undefined && { note: remark }) })
   } catch (error) {
-    tryToRecord({ ...stored, failure: withoutAliases(explain(toError(error))) })
+    await tryToRecord({ ...stored, failure: explain(toError(error)) })
     throw error
   }
 }
 
-/** Runs work in the directory of the local copy. The node's user must not be able to change what the job stores and
- *  compares, so the job refuses a directory in which it would have to work as that user. @throws ServiceError */
-function inCopy<T>({ directory }: Job, work: (copy: string) => Promise<T>): Promise<T> {
-  const target = behindLinks(directory)
-  if (target !== directory && !exists(target))
-    throw new ServiceError(`${directory}: the symlink target ${target} does not exist; mount its disk`)
-  return inDirectory(directory, async (copy) => {
-    // Where root runs the node, no restriction applies, but the owner of the parent could still exchange the directory.
-    const isParents = (uid = statsOf(copy)?.uid ?? 0) =>
-      uid !== 0 && uid !== process.geteuid?.() && uid === statsOf(dirname(directory))?.uid
-    if (isRestricted(copy) || isParents())
-      throw new ServiceError(
-        `${directory}: the backup's copy must belong to root, and be closed to the node's user; move it away, or correct its share's mount options`,
-      )
-    return work(copy)
-  })
-}
-
-/** Replaces the backup on the local disk. */
-async function copyHome({ env, home, others, print }: Job, directory: string) {
-  const settings = loadSettings({ home, env })
-  const options = { hasKeys: true, hasDatabase: true, onProgress: () => undefined, onWarning: print }
-  const contents = await backUp({ home, directory, settings, ...options })
-  requireRoom(addressOf(env), home, directory)
-  const [id, formerPeerIds] = [env.BACKUP_ID || undefined, settings.config.denylist]
-  return {
-    files: prepareFiles(directory, contents, others),
-    source: { id, peerId: peerIdOfHome(directory), formerPeerIds, height: contents.database?.height ?? 0 },
+/** @param onStored is called once the snapshot has been read back.
+ *  @returns why no old snapshot was removed, if that is no failure. */
+async function backUp(
+  run: Run,
+  checkedPart: number,
+  onStored: (record: LastBackup) => Promise<void>,
+): Promise<string | undefined> {
+  const { system, home, runTask, state, print } = run
+  const [settings, ...further] = run.others
+  const files: SettingFiles = settings === undefined ? new Map() : readSettingFiles(settings)
+  const settingsDigest = await digestOfSettings(system, files)
+  const attemptWith = async (accountsFile: string): Promise<Attempt> => {
+    const homeDigest = await runTask('digestOfHome', home, accountsFile)
+    const attempt = {
+      time: Date.now(),
+      isStored: false,
+      home,
+      accountsFile,
+      settings,
+      homeDigest,
+      settingsDigest,
+    }
+    writeAttempt(state, attempt)
+    return attempt
   }
+  // Invalid settings count as an attempt too, or the timer would start the job every minute.
+  await attemptWith(homePaths(home).accounts)
+  const { env, node, unsaved } = await readSettings(run)
+  const attempt = await attemptWith(await runTask('accountsFileOf', node))
+
+  const copy = await prepareCopy(run, env.BACKUP_DIR || run.directory)
+  const contents = await runTask('copyHome', node, copy)
+  requireRoom(addressOf(env), home, copy)
+  const repository = new Repository({ system, variables: env, note: print })
+  const source = { id: env.BACKUP_ID || undefined, ...(await runTask('peerIdsOf', node)) }
+  const last = lastSnapshotOf(source, await listSnapshots(repository))
+  // The local copy notices a lost key only while it has that key itself. Damage in the repository must not prevent a new
+  // snapshot, and the check below reports it.
+  const lastFiles =
+    last &&
+    (await keyFilesOf(repository, last).catch(({ message }: Error) =>
+      print(`The keys were not compared: ${message}`),
+    ))
+  if (last && lastFiles)
+    await runTask('requireKeysOf', node, copy, `snapshot ${last.id.slice(0, 8)}`, lastFiles)
+
+  const staged = stageSettings(state, files, copy)
+  const paths = [copy, staged, ...further.filter(exists).map((path) => realpathSync(path))]
+  const { snapshot, all, summary } = await storeSnapshot(repository, source, {
+    paths,
+    height: contents.database?.height ?? 0,
+    last,
+  })
+  print(summary.trim())
+  // A part that fails is checked again, so the alarm stays until the damage is repaired.
+  const part = (checkedPart % checkedParts) + 1
+  await checkRepository(repository, part)
+  await verifySnapshot(repository, snapshot.id, { copy, staged, contents })
+  const digest = digestOfBackup(contents)
+  writeAttempt(state, { ...attempt, isStored: true, homeDigest: digest })
+  await onStored({
+    time: contents.time,
+    hasSucceeded: true,
+    checkedPart: part,
+    repositoryId: repositoryIdOf(env),
+    digest,
+  })
+
+  const dangling = [...files]
+    .filter(([, file]) => file === undefined)
+    .map(([name]) => join(settings ?? '', name))
+  const [missing] = [...dangling, ...further.filter((path) => !exists(path))]
+  if (missing !== undefined)
+    throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
+  if (unsaved !== undefined) throw new ServiceError(`the snapshot is stored, but ${unsaved}`)
+  // The operator may have turned the removal off since the job began.
+  return isRemovalWanted(env) && isRemovalWanted((await readSettings(run)).env)
+    ? removeOldSnapshots(repository, source, { verified: snapshot, all })
+    : undefined
 }
 
-/** In the order in which the unit loads them. */
-function environmentFilesOf({ others: [settings] }: Job): string[] {
-  return settings === undefined ? [] : ['diseq.env', 'backup.env'].map((name) => join(settings, name))
-}
-
-function variablesInFiles(job: Job): Variables {
-  const files = environmentFilesOf(job).map((path) => variablesIn(quietly(() => readFileSync(path, 'utf8'))))
-  return Object.assign({}, ...files)
-}
-
-/** systemd reads the environment files only when it starts the job, so a later round must apply their edits itself. */
-function withEdits(env: Variables, before: Variables, after: Variables): Variables {
-  const edited = Object.keys({ ...before, ...after }).filter((name) => before[name] !== after[name])
-  const edits = Object.fromEntries(edited.map((name) => [name, after[name]]))
-  return Object.fromEntries(Object.entries({ ...env, ...edits }).filter(([, value]) => value !== undefined))
-}
-
-/** A variable that the files set to another value than the job has, as after an edit while the job was starting or
- *  running. The node's own variables do not matter to the repository. */
-function outdatedVariable(job: Job): string | undefined {
-  const variables = Object.entries(variablesInFiles(job))
-  return variables.find(([name, value]) => !name.startsWith('DISEQ_') && job.env[name] !== value)?.[0]
-}
-
-/** The first line of the job's environment files that systemd has misread. */
-function faultInVariables(job: Job): string | undefined {
-  return environmentFilesOf(job)
-    .map((path) =>
-      firstFaultIn(
-        path,
-        ifThere(() => readFileSync(path, 'utf8')),
-      ),
+/** @returns the job's variables, the node's, and what a drop-in sets instead of the files. @throws ServiceError */
+async function readSettings({ system, env: ofUnit, home, others: [settings] }: Job) {
+  const [nodeFile, backupFile] = [join(settings ?? '', 'diseq.env'), join(settings ?? '', 'backup.env')]
+  const [ofNode = {}, ofBackup = {}] =
+    settings === undefined ? [] : [readVariables(nodeFile), readVariables(backupFile)]
+  const env: Variables = { ...ofUnit, ...ofNode, ...ofBackup }
+  if (!env.RESTIC_REPOSITORY && !env.RESTIC_REPOSITORY_FILE)
+    throw new ServiceError(
+      'RESTIC_REPOSITORY is not set; set it in /etc/diseq/backup.env, and run "systemctl start diseq-backup"',
     )
-    .find((fault) => fault !== undefined)
+  const [nodeUnit, backupUnit] = [
+    await settingsOfUnit(system, units.node),
+    await settingsOfUnit(system, units.backup),
+  ]
+  const node: NodeHome = { home, env: nodeVariablesIn({ ...env, ...variablesOfNode(nodeUnit, ofNode) }) }
+  const { DISEQ_HOME: served = home } = node.env
+  if (statsOf(served)?.ino !== statsOf(home)?.ino)
+    throw new ServiceError(
+      `the node runs ${served}, but the job backs up ${home}; run "diseq service install"`,
+    )
+  const unsaved =
+    unsavedSettingOf(units.node, nodeUnit, nodeFile) ?? unsavedSettingOf(units.backup, backupUnit, backupFile)
+  return { env, node, unsaved }
+}
+
+/** Creates the directory of the local copy, and gives it to the home's owner. Up to 0.9.0 it was root's.
+ *  @returns its real path. @throws ServiceError */
+async function prepareCopy({ system, home }: Job, directory: string): Promise<string> {
+  const owner = otherOwnerOf(home)
+  if (isSymlink(directory) && !exists(behindLinks(directory)))
+    throw new ServiceError(
+      `${directory}: the symlink target ${behindLinks(directory)} does not exist; mount its disk`,
+    )
+  if (isSymlink(directory) && owner?.uid === lstatSync(directory).uid)
+    throw new ServiceError(
+      `${directory}: the node's user has made this symlink; remove it, or name its target as BACKUP_DIR`,
+    )
+  // The job's umask must not close a new parent to the owner.
+  const umask = process.umask(0o022)
+  try {
+    makeFolderSync(dirname(directory))
+    makeFolderSync(directory, 0o700)
+  } finally {
+    process.umask(umask)
+  }
+  const copy = realpathSync(directory)
+  if (owner === undefined || statSync(copy).uid === owner.uid) return copy
+  const names = namesIn(copy).filter((name) => name !== 'lost+found')
+  if (names.length > 0 && !names.includes(workName) && !isBackup(copy))
+    throw new ServiceError(
+      `${directory}: it is neither empty nor a backup; set BACKUP_DIR to another directory`,
+    )
+  outputOf(await system.run(chownCommand([copy], `${owner.uid}:${owner.gid}`)), `chown of ${directory}`)
+  return copy
 }
 
 /** @throws ServiceError if a setting is not understood, because it may have been meant to keep every snapshot. */
-function isRemovalWanted(job: Job): boolean {
-  const { BACKUP_FORGET = 'on', ...others } = job.env
-  const isOff = /^(off|no|false|0)$/i.test(BACKUP_FORGET)
+function isRemovalWanted({ BACKUP_FORGET = 'on', ...others }: Variables): boolean {
+  if (/^(off|no|false|0)$/i.test(BACKUP_FORGET)) return false
   const misspelt = Object.keys(others).find((name) => /^backup.?for|forget/i.test(name))
+  if (misspelt === undefined && /^(on|yes|true|1)$/i.test(BACKUP_FORGET)) return true
   const doubt =
-    faultInVariables(job) ??
-    (misspelt && !isOff
-      ? `${misspelt}: unknown variable${suggestion(misspelt, ['BACKUP_FORGET'])}`
-      : undefined) ??
-    (isOff || /^(on|yes|true|1)$/i.test(BACKUP_FORGET)
-      ? undefined
-      : `BACKUP_FORGET: expected on or off, got ${JSON.stringify(BACKUP_FORGET)}`)
-  if (doubt !== undefined) throw new ServiceError(`the snapshot is stored, but none was removed: ${doubt}`)
-  return !isOff
+    misspelt === undefined
+      ? `BACKUP_FORGET: expected on or off, got ${JSON.stringify(BACKUP_FORGET)}`
+      : `${misspelt}: unknown variable${suggestion(misspelt, ['BACKUP_FORGET'])}`
+  throw new ServiceError(`the snapshot is stored, but none was removed: ${doubt}`)
 }
 
 /** Refuses a snapshot that would fill one of the node's disks. A local repository may be on such a disk, and restic
@@ -246,20 +249,4 @@ function requireRoom(repository: string, home: string, directory: string): void 
     if (mtimeMs > sinceMs) sizeBytes += size
   }
   room.require(sizeBytes, 'a repository on another machine')
-}
-
-/** Changes whenever a watched file does. A file that cannot be read fails the backup itself. */
-function versionsOf({ home, env, others }: Job): string {
-  const versionOf = (path: string, depth = 0): unknown => {
-    const stats = statSync(path, { throwIfNoEntry: false })
-    if (stats?.isDirectory() !== true) return [path, stats?.ino, stats?.size, stats?.mtimeMs]
-    return depth > 0 ? path : readdirSync(path).map((name) => versionOf(join(path, name), 1))
-  }
-  try {
-    const accountsFile = accountsPathOf(home, loadSettings({ home, env }).config)
-    const paths = [homePaths(home).keys, ...Object.values(watchedFiles(home, accountsFile)), ...others]
-    return JSON.stringify(paths.map((path) => versionOf(path)))
-  } catch {
-    return ''
-  }
 }

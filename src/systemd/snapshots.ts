@@ -25,8 +25,6 @@ interface BackupSource {
   readonly peerId: string
   /** Includes those that the node had before a rotation of its keys. */
   readonly formerPeerIds: readonly string[]
-  /** The backup's last block. */
-  readonly height: number
 }
 
 const tag = 'diseq'
@@ -41,7 +39,7 @@ const heightTag = 'height='
 const retention = ['--keep-last', '3', '--keep-daily', '7', '--keep-weekly', '4']
 
 /** Omits unreadable snapshots. The job's `restic check` fails on those before anything is removed. */
-async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
+export async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
   return JSON.parse((await repository.read(['snapshots', '--json', '--tag', tag])) || 'null') ?? []
 }
 
@@ -52,14 +50,14 @@ export async function snapshotToRestore(
   repository: Repository,
   wanted?: string,
 ): Promise<{ readonly snapshot: Snapshot; readonly isLast: boolean }> {
-  const ids = await repository.idsOf('snapshots')
+  const ids = await repository.snapshotIds()
   const all: Snapshot[] = JSON.parse((await repository.read(['snapshots', '--json'])) || 'null') ?? []
   // restic omits `tags` if there are none.
   const listed = all.filter(({ tags = [] }) => tags.includes(tag))
   const candidates: Snapshot[] = []
   // A damaged old snapshot must not prevent the restore of a later one.
   for (const each of listed)
-    candidates.push(wanted === undefined ? await withMissingTags(repository, each).catch(() => each) : each)
+    candidates.push(wanted === undefined ? await backfillTags(repository, each).catch(() => each) : each)
   const unreadable = ids.find(
     (id) => id.startsWith(wanted?.toLowerCase() ?? '') && !all.some((each) => each.id === id),
   )
@@ -82,36 +80,41 @@ export function isRootOf({ paths = [] }: Snapshot, path: string): boolean {
   return paths.some((each) => each.endsWith(path))
 }
 
-/** @returns the new snapshot as the repository lists it, and restic's summary. @throws ServiceError */
+/** This node's last snapshot. A repository serves one node, because each could read the other's keys. Nodes that an
+ *  earlier release has let share one go on using it.
+ *  @throws ServiceError if the repository is another node's, or if a copied backup.env has given two nodes one id. */
+export function lastSnapshotOf(source: BackupSource, all: readonly Snapshot[]): Snapshot | undefined {
+  const numbered = latestOf(all.filter((each) => nodeOf(each) === ownTagOf(source)))
+  const last = numbered ?? latestOf(all.filter((each) => tagValue(each, peerTag) === source.peerId))
+  const other = last ?? all.find((each) => isOfAnotherNode(each, source))
+  if (other !== undefined && isOfAnotherNode(other, source))
+    throw new ServiceError(
+      `the repository belongs to a node with other keys, which made snapshot ${describeSnapshot(other)}; if this node's keys are right, give it its own with "diseq service install --restic-repository REPOSITORY"`,
+    )
+  return last
+}
+
+/** @param height the backup's last block.
+ *  @returns the new snapshot as the repository lists it, and restic's summary. @throws ServiceError */
 export async function storeSnapshot(
   repository: Repository,
   source: BackupSource,
-  paths: readonly string[],
+  {
+    paths,
+    height,
+    last,
+  }: { readonly paths: readonly string[]; readonly height: number; readonly last: Snapshot | undefined },
 ): Promise<{ readonly snapshot: Snapshot; readonly all: readonly Snapshot[]; readonly summary: string }> {
-  const number = nextNumber(await listSnapshots(repository), source)
+  const number = (last === undefined ? 0 : numberOf(last)) + 1
   const names = new Set([tag, ownTagOf(source), peerTag + source.peerId])
-  const tags = [...names, heightTag + source.height, numberTag + number]
+  const tags = [...names, heightTag + height, numberTag + number]
   // A new hard link changes a file's ctime, for which restic would read the whole database again.
-  const args = ['backup', '--ignore-ctime', '--tag', tags.join(), '--', ...paths]
-  const summary = await repository.writeWhenUnlocked(args)
+  const summary = await repository.write(['backup', '--ignore-ctime', '--tag', tags.join(), '--', ...paths])
   const all = await listSnapshots(repository)
   const snapshot = all.find((each) => nodeOf(each) === ownTagOf(source) && numberOf(each) === number)
   if (snapshot === undefined)
     throw new ServiceError('restic reported success, but the repository has no new snapshot')
   return { snapshot, all, summary }
-}
-
-/** Returns the number for this node's next snapshot.
- *  @throws ServiceError if the last one has this node's id but other keys. A copied backup.env gives two nodes one id,
- *  and each would then delete the other's snapshots. */
-function nextNumber(snapshots: readonly Snapshot[], source: BackupSource): number {
-  const last = latestOf(snapshots.filter((snapshot) => nodeOf(snapshot) === ownTagOf(source)))
-  if (last === undefined) return 1
-  if (!hasKeysOf(source, last))
-    throw new ServiceError(
-      `snapshot ${describeSnapshot(last)} has this node's BACKUP_ID, but other keys; if this node's are right, delete BACKUP_ID from /etc/diseq/backup.env, and run "diseq service install"`,
-    )
-  return numberOf(last) + 1
 }
 
 /** Applies the retention to this node's snapshots. Only a lock keeps `prune` from deleting the data of another node's
@@ -125,10 +128,10 @@ export async function removeOldSnapshots(
 ): Promise<string | undefined> {
   const other = all.find((snapshot) => isOfAnotherNode(snapshot, source))
   if (other !== undefined)
-    return `no snapshot is removed, because another node shares the repository: it has snapshot ${describeSnapshot(other)}`
+    return `no snapshot is removed, because another node shares the repository, with snapshot ${describeSnapshot(other)}; give each node its own with "diseq service install --restic-repository REPOSITORY"`
   const candidates: Snapshot[] = []
   for (const each of all)
-    candidates.push(nodeOf(each) === nodeOf(verified) ? await withMissingTags(repository, each) : each)
+    candidates.push(nodeOf(each) === nodeOf(verified) ? await backfillTags(repository, each) : each)
   const longer = withLaterBlocks(verified, candidates)
   if (longer !== undefined)
     return `no snapshot is removed, because snapshot ${describeSnapshot(longer)} has later blocks than this node`
@@ -192,7 +195,7 @@ function hasKeysOf({ peerId, formerPeerIds }: BackupSource, snapshot: Snapshot):
 
 /** Adds the tags that earlier releases did not set, by reading the snapshot's files: the height up to 0.8.0, and in 0.7.0
  *  also the peer id, because a host name does not identify a node. @throws ServiceError */
-async function withMissingTags(repository: Repository, snapshot: Snapshot): Promise<Snapshot> {
+async function backfillTags(repository: Repository, snapshot: Snapshot): Promise<Snapshot> {
   if (tagValue(snapshot, heightTag) !== undefined) return snapshot
   const paths: string[] = []
   await repository.read(['ls', snapshot.id], (line) => {

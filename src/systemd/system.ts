@@ -4,6 +4,7 @@ import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, isAbsolute, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { Writable } from 'node:stream'
 
 export type Variables = Readonly<Record<string, string | undefined>>
 
@@ -14,17 +15,19 @@ interface Outcome {
   readonly err: string
 }
 
-interface Listeners {
-  /** Gets the output, which the outcome then lacks, because a list of files can be very long. */
+interface RunOptions {
+  /** Receives stdout line by line. If set, stdout is not buffered, because file lists can be huge. */
   readonly onLine?: ((line: string) => void) | undefined
   readonly onErrorLine?: (line: string) => void
+  /** Receives stdout as bytes. */
+  readonly pipeTo?: Writable | undefined
 }
 
 export interface System {
   /** `/`, except in tests. */
   readonly root: string
   /** @param variables replace this process's environment, except for PATH and HOME. */
-  run(command: readonly string[], variables?: Variables, listeners?: Listeners): Promise<Outcome>
+  run(command: readonly string[], variables?: Variables, options?: RunOptions): Promise<Outcome>
   /** The path of a program that `run` would start. */
   find(program: string): string | undefined
 }
@@ -45,8 +48,8 @@ export function systemOf(env: Variables, root = '/'): System {
   const folders = () => [...(env.PATH ?? '').split(delimiter).filter(isAbsolute), ...systemdPath]
   return {
     root,
-    run: (command, variables = env, listeners = {}) =>
-      run(command, { HOME: env.HOME, ...variables, PATH: folders().join(delimiter) }, listeners),
+    run: (command, variables = env, options = {}) =>
+      run(command, { HOME: env.HOME, ...variables, PATH: folders().join(delimiter) }, options),
     find: (program) => findIn(folders(), program),
   }
 }
@@ -67,14 +70,16 @@ export function findIn(folders: readonly string[], program: string): string | un
 function run(
   [program = '', ...args]: readonly string[],
   env: Variables,
-  { onLine, onErrorLine }: Listeners,
+  { onLine, onErrorLine, pipeTo }: RunOptions,
 ): Promise<Outcome> {
   const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
   const output = { out: '', err: '' }
   const collect = (name: keyof typeof output) => (text: string) => {
     if (output[name].length < outputCharactersMax) output[name] += text
   }
-  if (onLine) createInterface(child.stdout).on('line', onLine)
+  // If the receiver fails, closing the pipe ends the program.
+  if (pipeTo) child.stdout.pipe(pipeTo).on('error', () => child.stdout.destroy())
+  else if (onLine) createInterface(child.stdout).on('line', onLine)
   else child.stdout.setEncoding('utf8').on('data', collect('out'))
   child.stderr.setEncoding('utf8').on('data', collect('err'))
   if (onErrorLine) createInterface(child.stderr).on('line', onErrorLine)

@@ -2,7 +2,7 @@
 // settings, and each must raise the alarm or be refused.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../support/manual/steps.ts'
@@ -13,6 +13,7 @@ import { lacksServers, Site, type SystemdServer } from '../support/systemd/serve
 import {
   backsUpAfter,
   type Chapters,
+  compareFiles,
   launchAlone,
   Story,
   statusOf,
@@ -23,6 +24,7 @@ import { waitFor } from '../support/wait.ts'
 const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
 const repository = '/srv/shared/backup.anna.example/diseq'
 const restic = `restic -r ${repository} -p /etc/diseq/backup.password --no-cache`
+const dropIns = '/etc/systemd/system/diseq.service.d'
 const restore = `diseq service restore --home /var/lib/trial --restic-repository ${repository} \\
   --restic-password-file <(cat /etc/diseq/backup.password)`
 
@@ -46,7 +48,8 @@ const chapters: Chapters = {
   async 'the server upgrades, and the snapshot of the last release restores'(story, tarball) {
     const anna = story.server('anna')
     const [{ id }] = JSON.parse(await anna.type(`${restic} snapshots --json`))
-    await anna.type(`cp ${tarball} .`)
+    await anna.type(`cp ${tarball} .
+      printf '[Service]\\nEnvironment=DISEQ_MAX_PEERS=19\\nMemoryMax=4G\\n' > ${dropIns}/20-adopted.conf; systemctl daemon-reload`)
     await backsUpAfter(anna, () => story.follow('anna', 'docs/run/upgrade.md', ''))
     assert.doesNotMatch(
       await anna.type('diseq service install'),
@@ -55,23 +58,89 @@ const chapters: Chapters = {
     assert.equal(await anna.type('systemd-analyze verify --man=no /etc/systemd/system/diseq*.service'), '')
     await anna.type(`${restore} --snapshot ${id}; diseq check --home /var/lib/trial
       cmp /var/lib/{trial,diseq}/keys/voting.seed; rm -r /var/lib/trial`)
+    await anna.type(
+      `cat /etc/diseq/diseq.env ${dropIns}/20-adopted.conf`,
+      'DISEQ_MAX_PEERS=19',
+      'MemoryMax=4G',
+    )
+    await anna.type('stat -c %U /var/backups/diseq/keys/voting.seed', 'diseq')
+    assert.equal(await anna.type('find /etc/systemd/system -name "diseq*.path"'), '')
+    await anna.type('systemctl is-active diseq-backup.timer diseq-changes.timer', 'active', 'active')
     // From here on, only the test starts the job.
-    await anna.type('systemctl stop diseq-backup.path')
+    await anna.type('systemctl stop diseq-changes.timer')
   },
 
-  async 'every change starts the job, although some watched files are absent'(story) {
+  async 'a change of accounts or settings starts the job, and nothing else does'(story) {
     const anna = story.server('anna')
-    const counter = '/etc/systemd/system/diseq-backup.service.d/counter.conf'
-    await anna.type(`test ! -e /var/lib/diseq/denials.json
-      printf '[Service]\\nExecStart=\\nExecStart=/bin/touch /srv/started\\n' > ${counter}
-      systemctl daemon-reload; systemctl start diseq-backup.path`)
-    for (let round = 0; round < 5; round++)
-      for (const change of ['add drill --read-only', 'remove drill']) {
-        await anna.type(`rm -f /srv/started; diseq accounts ${change}`)
-        await anna.until('test -e /srv/started && ! systemctl list-jobs | grep diseq-backup')
-      }
-    await anna.type(`systemctl stop diseq-backup.path; rm ${counter}; systemctl daemon-reload
-      ! systemctl is-active diseq-backup-accounts.path`)
+    const lastStart = () => anna.type('systemctl show --property=InactiveExitTimestampMonotonic diseq-backup')
+    for (const change of [
+      'diseq accounts add drill --read-only --of self',
+      'echo hush > /etc/diseq/other.token',
+    ]) {
+      const before = await lastStart()
+      await compareFiles(anna)
+      assert.equal(await lastStart(), before)
+      await backsUpAfter(anna, () => anna.type(change).then(() => compareFiles(anna)))
+    }
+  },
+
+  async 'a lost server comes back from its repository'(story, tarball) {
+    const [lost, spare] = [story.server('anna'), await story.site.boot('spare')]
+    copyFileSync(lost.pathOf('/etc/diseq/backup.password'), spare.pathOf('/root/backup.password'))
+    await spare.type(`npm install -g ${tarball}
+export DISEQ_HOME=/var/lib/diseq`)
+    await story.whenSettled(async () => {
+      await lost.type('systemctl stop diseq; systemctl start diseq-backup')
+      await lost.destroy()
+      story.servers.set('anna', spare)
+      const flags =
+        '--restic-repository sftp:backup.anna.example:diseq --restic-password-file backup.password'
+      // The second restore is into a home that the node's user owns.
+      await spare.type(`diseq service restore ${flags}; rm -r /var/lib/diseq/database; diseq service restore ${flags}
+        cp /etc/diseq/app.token .; diseq access confirm; diseq signing resume --now
+        diseq service install; systemctl stop diseq-changes.timer`)
+    })
+    await spare.type('cat /etc/diseq/{diseq.env,other.token}', 'DISEQ_MAX_PEERS=19', 'hush')
+    assert.equal(await spare.type('find /var/lib/diseq ! -user diseq -o -name database.download'), '')
+  },
+
+  async 'the node does not start without its settings, or with a line that systemd skips'(story) {
+    const anna = story.server('anna')
+    await anna.type('systemctl stop diseq; mv /etc/diseq/diseq.env .; ! systemctl start diseq')
+    await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env: settings file not found…')
+    await anna.type(
+      '(cat diseq.env; echo export DISEQ_PEX=off) > /etc/diseq/diseq.env; systemctl restart diseq',
+    )
+    await anna.until(
+      'systemctl is-failed diseq && journalctl -u diseq -o cat',
+      'diseq: /etc/diseq/diseq.env, line 3: …"export"…',
+    )
+    await anna.type('mv diseq.env /etc/diseq/; diseq service install; systemctl stop diseq-changes.timer')
+  },
+
+  async 'a setting in a drop-in is refused, and the node still starts'(story) {
+    const anna = story.server('anna')
+    await anna.type(
+      `systemctl stop diseq; printf '[Service]\\nEnvironment="A=a b" DISEQ_PEX=off\\n' > ${dropIns}/override.conf`,
+    )
+    await anna.type('! diseq service install', 'diseq: a drop-in of diseq.service sets DISEQ_PEX, …')
+    await anna.type(
+      'systemctl is-active diseq; systemctl stop diseq-changes.timer; ! systemctl restart diseq-backup',
+    )
+    await waitFor('the alarm names it', async () =>
+      /DISEQ_PEX/.test((await statusOf(anna)).backup?.problem ?? ''),
+    )
+    await anna.type(`rm ${dropIns}/override.conf; systemctl daemon-reload; systemctl restart diseq`)
+    await assertRecovery(anna)
+  },
+
+  async "the manual's tasks work"(story) {
+    for (const heading of ['Uninstall', 'Install the service'])
+      await story.follow('anna', 'docs/run/service.md', heading)
+    await backsUpAfter(story.server('anna'), () =>
+      story.follow('anna', 'docs/run/backup.md', 'Check the backups'),
+    )
+    await story.server('anna').type('systemctl stop diseq-changes.timer')
   },
 
   async 'an empty snapshot raises the alarm'(story) {
@@ -101,7 +170,7 @@ const chapters: Chapters = {
   async 'a job without its variables, or without its program, raises the alarm'(story) {
     const anna = story.server('anna')
     await anna.type('mv /etc/diseq/backup.env .')
-    await assertAlarm(anna, /RESTIC_REPOSITORY is not set/)
+    await assertAlarm(anna, /backup.env: settings file not found/)
     await anna.type('mv backup.env /etc/diseq/')
     await assertRecovery(anna)
     await anna.type('mv /usr/local/bin/diseq{,.away}')
@@ -140,33 +209,8 @@ const chapters: Chapters = {
     )
   },
 
-  async 'the installation compares the running node with its files, and refuses what systemd would drop'(
-    story,
-  ) {
-    const anna = story.server('anna')
-    await anna.type('diseq service install', 'A restart is due: … maxPeers…')
-    await anna.type('systemctl stop diseq-backup.path; echo export DISEQ_PEX=off >> /etc/diseq/diseq.env')
-    await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env, line 2: systemd ignores…')
-    await anna.type(`sed -i /export/d /mnt/large/node.env; systemctl stop diseq
-      echo Environment=DISEQ_POOL_MAX_BYTES=100000000 > /etc/systemd/system/diseq.service.d/pool.conf`)
-    await anna.type('! diseq service install', 'diseq: …/pool.conf, line 1: systemd ignores…')
-    for (const line of [
-      'Environment=A=a, b',
-      'Environment="A=a',
-      'A=a',
-      'EnvironmentFile="/a"',
-      'ExecStartPost=/bin/date +%F',
-    ]) {
-      const dropIn = '/etc/systemd/system/diseq.service.d/a.conf'
-      await anna.type(`printf '[Service]\\n%s\\n' '${line}' > ${dropIn}`)
-      await anna.type(`! diseq service install; rm ${dropIn}`, 'diseq: …/a.conf, line 2: systemd ignores…')
-    }
-    // The installation does not interpret UnsetEnvironment=, so only the running node can show the difference.
-    await anna.type(
-      `sed -i '1i [Service]\\nUnsetEnvironment=DISEQ_POOL_MAX_BYTES' /etc/systemd/system/diseq.service.d/pool.conf`,
-    )
-    await anna.type('! diseq service install', 'diseq: the node runs with other settings …poolMaxBytes…')
-    await anna.type('rm /etc/systemd/system/diseq.service.d/pool.conf; systemctl daemon-reload')
+  async 'the installation compares the running node with its files'(story) {
+    await story.server('anna').type('diseq service install', 'A restart is due: … maxPeers…')
   },
 
   async 'systemd reads each environment file as DISEQ does'(story) {
@@ -184,7 +228,7 @@ test('planted errors raise the alarm on a server upgraded from the last release'
   skip,
   timeout: 3_600_000,
 }, async (t) => {
-  const story = new Story(await Site.open(t, ['anna']))
+  const story = new Story(await Site.open(t, ['anna', 'spare']))
   const release = join(tempDir(t), 'release')
   execFileSync('cp', ['-a', unpackRelease(lastRelease), release])
   const [oldTarball, tarball] = [await story.site.pack(release, 'old'), await story.site.pack(root, 'new')]

@@ -10,6 +10,7 @@ import {
   backsUpAfter,
   backupProblem,
   type Chapters,
+  compareFiles,
   launchAlone,
   Story,
   statusOf,
@@ -102,7 +103,9 @@ const chapters: Chapters = {
     await withRestic(anna, '[ $1 != forget ] || exit 1', async () => {
       await anna.type('! systemctl restart diseq-backup')
       await waitFor('the alarm names the remedy', async () => /BACKUP_FORGET/.test(await backupProblem(anna)))
-      await backsUpAfter(anna, () => anna.type('echo BACKUP_FORGET=off >> /etc/diseq/backup.env'))
+      await backsUpAfter(anna, () =>
+        anna.type('echo BACKUP_FORGET=off >> /etc/diseq/backup.env').then(() => compareFiles(anna)),
+      )
       await waitFor('the alarm ends', async () => (await statusOf(anna)).backup?.problem === null)
     })
   },
@@ -114,7 +117,9 @@ const chapters: Chapters = {
       ${restic} backup -q --time "2020-01-$day 12:00:00" --tag "diseq,node=$(sed -n s/BACKUP_ID=//p /etc/diseq/backup.env)" /etc/diseq; done`)
     const misdate = '[ $1 != backup ] || { shift; set -- backup --time "2001-01-01 12:00:00" "$@"; }'
     await withRestic(anna, misdate, () =>
-      backsUpAfter(anna, () => anna.type('sed -i /BACKUP_FORGET/d /etc/diseq/backup.env')),
+      backsUpAfter(anna, () =>
+        anna.type('sed -i /BACKUP_FORGET/d /etc/diseq/backup.env').then(() => compareFiles(anna)),
+      ),
     )
     const output = await anna.type(
       `diseq service restore --home /var/lib/trial --restic-repository sftp:backup.anna.example:diseq \\

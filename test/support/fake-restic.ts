@@ -1,7 +1,7 @@
 // A stand-in for restic that keeps its snapshots in memory. test/full/disk/restic.test.ts runs the real one.
 import { lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { System } from '../../src/systemd/system.ts'
+import { type System, systemOf } from '../../src/systemd/system.ts'
 
 interface Snapshot {
   readonly id: string
@@ -19,6 +19,8 @@ export class FakeRestic {
   locks: { id: string; time: number; isExclusive: boolean }[] = []
   /** Runs before each command. It fails the command by returning its error output. */
   before: (subcommand: string) => string | undefined = () => undefined
+  /** Answers the job's questions about its units. */
+  systemctl = (_line: string): string => ''
   /** How many of the oldest snapshots `forget` reports as removed, and whether it really deletes them. */
   expired = { count: 0, isDeletable: true }
 
@@ -30,7 +32,10 @@ export class FakeRestic {
   readonly system: System = {
     root: '/',
     find: () => undefined,
-    run: async ([, subcommand = '', ...args], _variables, listeners) => {
+    run: async (command, _variables, listeners) => {
+      const [program, subcommand = '', ...args] = command
+      if (program === 'find') return systemOf(process.env).run(command)
+      if (program === 'systemctl') return { code: 0, out: this.systemctl(command.join(' ')), err: '' }
       this.calls.push([subcommand, ...args].join(' '))
       const failure = this.before(subcommand)
       const isLocked = this.locks.some(
@@ -49,8 +54,7 @@ export class FakeRestic {
     const argumentOf = (flag: string) => args[args.indexOf(flag) + 1] ?? ''
     const files = [...(this.snapshots.find(({ id }) => args.includes(id))?.files ?? [])]
     if (subcommand === 'snapshots') return [JSON.stringify(this.snapshots)]
-    if (subcommand === 'list')
-      return (args.includes('locks') ? this.locks : this.snapshots).map(({ id }) => id)
+    if (subcommand === 'list') return this.snapshots.map(({ id }) => id)
     if (subcommand === 'ls')
       return files.map(([path, { length }]) =>
         args.includes('--json') ? JSON.stringify({ type: 'file', path, size: length }) : path,
@@ -65,8 +69,9 @@ export class FakeRestic {
     }
     if (subcommand === 'unlock')
       this.locks = this.locks.filter(({ time }) => args.length === 0 && Date.now() - time < 30 * 60_000)
+    const paths = args.slice(args.indexOf('--') + 1)
     if (subcommand === 'backup')
-      this.add(argumentOf('--tag').split(','), new Map(args.slice(args.indexOf('--') + 1).flatMap(filesAt)))
+      this.add(argumentOf('--tag').split(','), new Map(paths.flatMap(filesAt)), paths)
     if (subcommand === 'restore')
       for (const [path, bytes] of files) {
         mkdirSync(dirname(join(argumentOf('--target'), path)), { recursive: true })

@@ -39,6 +39,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
   replica: /^validator-sets\.ts$/,
   storage: /^(pages\/page-reader|errors|identity|whole-file)\.ts$/,
+  systemd: /^environment-file\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */
 const portFiles = /^ports\.ts$/

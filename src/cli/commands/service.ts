@@ -3,33 +3,22 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseTokenFile } from '../../client/core/token-file.ts'
-import { checkAccessSettings } from '../../home/access-checks.ts'
 import { lastBackupPath } from '../../home/backup/last-backup.ts'
 import { refuseHalfRestored } from '../../home/backup/unfinished-restore.ts'
-import { loadSettings } from '../../home/config.ts'
-import { restrictRoot } from '../../home/root-access.ts'
 import { isThere, plainValue, readTextFile } from '../../home/text.ts'
 import {
-  describeStep,
-  type Installed,
+  Installer,
+  installService,
   layoutOf,
-  mountsFor,
   type Password,
-  type Plan,
-  planInstall,
-  planUninstall,
   restoreServer,
   runScheduledBackup,
   type System,
   servedHomeOf,
-  serviceUser,
-  shippedFiles,
-  survey,
-  surveyInstalled,
+  startBackupIfDue,
   systemOf,
-  takeStep,
+  uninstallService,
 } from '../../systemd/index.ts'
-import { errorCode } from '../../util/errors.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
 import { formatTime, shellWord } from '../format.ts'
@@ -86,7 +75,7 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
     .option(...dryRun)
     .action((options: Options) => {
       requireSystem(system, options, context)
-      return carryOut(planUninstall(surveyInstalled(system), shippedFiles()), options, context, system)
+      return carryOut(uninstallService, options, context, system)
     })
   newCommand(service, 'restore', "restore a lost server's home and settings from its restic repository")
     .addOption(serviceHomeOption())
@@ -108,6 +97,12 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
       const { env, print } = terminal
       return runScheduledBackup({ system, env, home, directory, others, print, explain: lineOf })
     })
+  service
+    .command('changes', { hidden: true })
+    .description(
+      'the job of diseq-changes.service: start a backup if the keys, accounts or settings have changed',
+    )
+    .action(() => startBackupIfDue(system, terminal.env.STATE_DIRECTORY ?? ''))
 }
 
 function serviceHomeOption(): Option {
@@ -161,43 +156,32 @@ function requireSystem(
 async function install(options: InstallOptions, context: Context, system: System): Promise<void> {
   const { resticRepository, resticPasswordFile, prometheusToken } = options
   requireSystem(system, options, context)
-  const installed = surveyInstalled(system)
-  const named = homeOf(options, installed)
+  const named = await homeOf(options, system)
   refuseBackup(named)
   refuseHalfRestored(named)
   requireHome(named, '; run "diseq init" or "diseq service restore" first')
   // The unit's sandbox and its mount dependencies need the real path.
   const home = realpathSync(named)
-  const server = await survey(system, home, installed.userName ?? serviceUser)
-  const plan = planInstall(server, {
-    hasNode: options.node,
-    repository: resticRepository,
-    password: resticPasswordFile === undefined ? undefined : passwordIn(resticPasswordFile),
-    monitorToken: prometheusToken === undefined ? undefined : tokenIn(prometheusToken),
-  })
-  if (server.node === 'outdated') requireRestartable(system, home, server.variables)
-  await carryOut(plan, options, context, system)
+  const installAll = async (installer: Installer) => {
+    const [error, ...others] = await installService(installer, {
+      home,
+      hasNode: options.node,
+      repository: resticRepository,
+      readPassword: resticPasswordFile === undefined ? undefined : () => passwordIn(resticPasswordFile),
+      readMonitorToken: prometheusToken === undefined ? undefined : () => tokenIn(prometheusToken),
+    })
+    for (const other of others) context.terminal.note(`diseq: ${lineOf(other)}`)
+    if (error !== undefined) throw error
+  }
+  await carryOut(installAll, options, context, system)
   if (!options.dryRun && !options.json)
     context.terminal.print(`Installed. Check the node with: diseq status --home ${shellWord(home)}`)
 }
 
-/** An upgrade must not stop a node whose access settings the new release refuses. @throws HomeError */
-function requireRestartable(system: System, home: string, env: Installed['variables']): void {
-  const release = restrictRoot(home, 'owner', [env.DISEQ_ACCOUNTS_FILE ?? ''], mountsFor(system, home))
-  try {
-    checkAccessSettings(home, loadSettings({ home, env }))
-  } catch (error) {
-    // The installation gives the node's user the files that it cannot read yet.
-    if (errorCode(error) !== 'EACCES') throw error
-  } finally {
-    release()
-  }
-}
-
 /** A server has one service, which must not move to another home by accident. @throws UsageError */
-function homeOf({ home }: Options, server: Installed): string {
-  const installed = servedHomeOf(server)
-  if (home === undefined) return resolve(installed ?? server.layout.home)
+async function homeOf({ home }: Options, system: System): Promise<string> {
+  const installed = await servedHomeOf(system)
+  if (home === undefined) return resolve(installed ?? layoutOf(system.root).home)
   if (installed === undefined || !isHome(installed) || !isHome(home)) return resolve(home)
   if (realpathSync(installed) === realpathSync(home)) return resolve(installed)
   throw new UsageError(
@@ -225,36 +209,37 @@ function tokenIn(file: string): string {
 }
 
 async function carryOut(
-  { steps, notes }: Plan,
+  work: (installer: Installer) => Promise<void>,
   { dryRun, json }: Options,
   { terminal }: Context,
   system: System,
 ): Promise<void> {
-  const shown = steps.map((step) => ({
-    step: describeStep(step, shellWord),
-    ...(step.kind === 'write' && !step.isSecret && { text: step.text }),
-  }))
+  const isDryRun = dryRun === true
+  const steps: { readonly step: string; readonly text: string | undefined }[] = []
+  const onStep = (step: string, text?: string) => {
+    steps.push({ step, text })
+    if (json) return
+    terminal.print(step)
+    if (isDryRun && text) terminal.print(text.trimEnd().replace(/^/gm, '    '))
+  }
+  const installer = new Installer({ system, isDryRun, onStep, quote: shellWord, note: terminal.note })
+  const { notes } = installer
   try {
-    for (const [at, step] of steps.entries()) {
-      const { step: line = '', text = '' } = shown[at] ?? {}
-      if (!json) terminal.print(line)
-      if (!dryRun) await takeStep(step, system, terminal.note)
-      else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
-    }
+    await work(installer)
   } catch (error) {
     // A repeat no longer sees what the finished steps have replaced, so it would lack their notes.
     if (notes.length > 0)
       terminal.note(['Once the command succeeds, these notes apply:', ...notes].join('\n  '))
     throw error
   }
-  if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
+  if (json) terminal.print(JSON.stringify({ isDryRun, steps, notes }))
   for (const note of notes) terminal.note(note)
 }
 
 async function restoreFrom(options: RestoreOptions, context: Context, system: System): Promise<void> {
   const { terminal } = context
   requireSystem(system, options, context, { needsSystemd: false })
-  const home = resolve(options.home ?? servedHomeOf(surveyInstalled(system)) ?? layoutOf(system.root).home)
+  const home = resolve(options.home ?? (await servedHomeOf(system)) ?? layoutOf(system.root).home)
   const { resticRepository: repository, snapshot, databaseDir, json } = options
   const restored = await restoreServer({
     ...{ system, home, repository, snapshot, databaseDir },

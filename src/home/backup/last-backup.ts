@@ -24,6 +24,8 @@ export interface LastBackup {
   readonly hasSucceeded: boolean
   /** Identifies the repository that this backup reached. Release 0.8.0 and earlier omit it. */
   readonly repositoryId?: string
+  /** Of the keys and settings in that backup (digest.ts). Release 0.9.0 and earlier omit it. */
+  readonly digest?: string
   /** Why the latest attempt failed. */
   readonly failure?: string
   /** Why the latest backup removed no old snapshots, if that is no failure. */
@@ -101,7 +103,7 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
     () => '',
   )
   if (text === undefined) return undefined
-  const { time, hasSucceeded, repositoryId, failure, note, checkedPart, running } =
+  const { time, hasSucceeded, repositoryId, digest, failure, note, checkedPart, running } =
     (isJson(text) && JSON.parse(text)) || {}
   if (!Number.isSafeInteger(time) || typeof hasSucceeded !== 'boolean')
     return { time: 0, hasSucceeded: false, failure: `${path} is unreadable or damaged` }
@@ -110,6 +112,7 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
     time,
     hasSucceeded,
     ...(typeof repositoryId === 'string' && { repositoryId }),
+    ...(typeof digest === 'string' && { digest }),
     ...(typeof failure === 'string' && { failure }),
     ...(typeof note === 'string' && { note }),
     ...(Number.isSafeInteger(checkedPart) && checkedPart >= 0 && { checkedPart }),
@@ -117,8 +120,7 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
   }
 }
 
-/** Root writes it into a directory of the node's user, so unlike `replaceFileSync` this follows no symlink.
- *  @throws the system error. */
+/** Clears the unit's failure marker. Unlike `replaceFileSync`, it follows no symlink. @throws the system error. */
 export function writeLastBackup(home: string, { failure, ...rest }: LastBackup): void {
   const path = lastBackupPath(home)
   const draft = `${path}.new`

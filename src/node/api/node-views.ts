@@ -13,6 +13,7 @@ import {
   WriteBudget,
 } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
+import { accountsPathOf } from '../../home/config.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { WriteWatch, watchWrites } from '../accounts/write-watch.ts'
 import { systemClock } from '../clock.ts'
@@ -208,7 +209,7 @@ function watchGrowth(
   parts.add(() => disk.stop())
   const times = new ChainTimes({ replica, store, nowMs: Date.now })
   parts.add(times.start())
-  const backups = new BackupWatch(home.home)
+  const backups = new BackupWatch(home.home, accountsPathOf(home.home, config))
   parts.add(backups.start())
   const growth = (): GrowthView => {
     const { firstBlockTime, blocksPerDay } = times

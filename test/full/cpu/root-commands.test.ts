@@ -24,11 +24,6 @@ import { loadSettings } from '../../../src/home/config.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
 import { canRedirect, restrictRoot } from '../../../src/home/root-access.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
-import { readTextFile } from '../../../src/home/text.ts'
-import { layoutOf, units } from '../../../src/systemd/layout.ts'
-import { mountsFor } from '../../../src/systemd/survey.ts'
-import { chownCommand } from '../../../src/systemd/owners.ts'
-import { unitWord } from '../../../src/systemd/unit-syntax.ts'
 import { withRightsFor } from '../../../src/storage/identity.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
@@ -485,69 +480,6 @@ test("a restore removes a killed one's download, unless it restores from there",
   rmSync(join(home, 'database'), { recursive: true })
   await succeeds('restore', copy, '--home', home)
   assert.equal(existsSync(download), false)
-})
-
-test('root reads in a directory that the sandbox mounts only what the node can read', { skip }, (t) => {
-  const { folder, home, ofRoot } = aHome(t, true)
-  const mounted = join(ofRoot, 'open/mounted')
-  mkdirSync(mounted, { recursive: true })
-  for (const path of [mounted, dirname(mounted)]) chmodSync(path, 0o755)
-  for (const [name, mode] of [
-    ['accounts.yaml', 0o644],
-    ['private', 0o600],
-    ['../beside', 0o644],
-  ] as const) {
-    writeFileSync(join(mounted, name), secret)
-    chmodSync(join(mounted, name), mode)
-  }
-  symlinkSync('../beside', join(mounted, 'out'))
-  symlinkSync(join(mounted, 'accounts.yaml'), join(mounted, 'in'))
-  const dropIn = layoutOf(folder).generated(units.node)
-  mkdirSync(dirname(dropIn), { recursive: true })
-  const readAs = (served: string, name: string) => {
-    writeFileSync(
-      dropIn,
-      `[Service]\nEnvironment="DISEQ_HOME=${served}"\nBindReadOnlyPaths=${unitWord(mounted)}\n`,
-    )
-    const release = restrictRoot(home, 'root', [], mountsFor({ root: folder }, home))
-    try {
-      return readTextFile(`${mounted}/${name}`)
-    } finally {
-      release()
-    }
-  }
-  for (const name of ['accounts.yaml', 'in']) assert.equal(readAs(home, name), secret)
-  for (const name of ['private', 'out', '../beside'])
-    assert.throws(() => readAs(home, name), { code: 'EACCES' })
-  assert.throws(() => readAs(ofRoot, 'accounts.yaml'), { code: 'EACCES' })
-})
-
-test("the installation's chown ignores a file that a running node deletes", { skip }, (t) => {
-  const home = tempDir(t)
-  for (const name of ['1.ldb', '2.ldb']) writeFileSync(join(home, name), '')
-  const command = chownCommand([home], join(home, 'database'), 'nobody')
-  // Deletes each file after `find` has listed it.
-  command.splice(2, 0, '(', '-name', '*.ldb', '-exec', 'rm', '{}', ';', ',', '-true', ')', ',')
-  execFileSync('env', ['PATH=/usr/bin:/bin', ...command])
-  assert.notEqual(statSync(home).uid, 0)
-})
-
-test("the installation's chown and the manual's leave a backup and a download to root", { skip }, (t) => {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/run/service.md'), 'utf8')
-  const advised = /`find \/var\/lib\/diseq (.*chown.*)`/.exec(manual)?.[1] ?? assert.fail('no advice')
-  for (const commandFor of [
-    (home: string) => chownCommand([home], join(home, 'database'), 'nobody'),
-    (home: string) => ['find', home, ...advised.replace('diseq:', 'nobody:').split(' ')],
-  ]) {
-    const home = tempDir(t)
-    const names = ['database', 'database.backup', 'database.download']
-    for (const name of names) mkdirSync(join(home, name))
-    execFileSync('env', ['PATH=/usr/bin:/bin', ...commandFor(home)])
-    assert.deepEqual(
-      names.map((name) => statSync(join(home, name)).uid === 0),
-      [false, true, true],
-    )
-  }
 })
 
 test("bench, which uses no home, keeps root's rights whatever DISEQ_HOME is", { skip }, async (t) => {

@@ -24,10 +24,12 @@ test("a validator signs again from the backup unit's restic snapshot, twice, and
     DISEQ_HOME: node.home,
     BACKUP_DIR: join(folder, 'backup'),
     RESTIC_REPOSITORY: join(folder, 'repository'),
+    STATE_DIRECTORY: tempDir(t),
     RESTIC_CACHE_DIR: join(folder, 'cache'),
     RESTIC_PASSWORD_FILE: join(etc, 'backup.password'),
   }
   writeFileSync(variables.RESTIC_PASSWORD_FILE, 'secret\n')
+  for (const name of ['diseq.env', 'backup.env']) writeFileSync(join(etc, name), '')
   await runToSuccess(t, ['restic', 'init'], variables)
   const unit = readFileSync(new URL('../../../config/systemd/diseq-backup.service', import.meta.url), 'utf8')
   let output = ''
@@ -41,7 +43,7 @@ test("a validator signs again from the backup unit's restic snapshot, twice, and
       output += await runToSuccess(t, words, variables)
     }
   }
-  // The password and the linked files are not read again.
+  // The linked files are not read again.
   assert.ok(Number(/Files:.* (\d+) unmodified/.exec(output)?.[1]) > 1, output)
   const keysAlone = join(folder, 'keys')
   await succeeds('backup', keysAlone, '--home', node.home)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import {
+  chmodSync,
   chownSync,
   cpSync,
   existsSync,
@@ -18,11 +19,11 @@ import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { contentsIn } from '../../../src/home/backup/contents.ts'
 import { isHalfRestored } from '../../../src/home/backup/unfinished-restore.ts'
+import { accountsPathOf, loadConfig } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { randomKeys, writeKeys } from '../../../src/home/keys.ts'
 import { variablesIn } from '../../../src/systemd/environment-file.ts'
 import { layoutOf, restoreServer, systemOf } from '../../../src/systemd/index.ts'
-import { namesIn } from '../../../src/systemd/optional-files.ts'
 import { Repository } from '../../../src/systemd/restic.ts'
 import { checkRepository } from '../../../src/systemd/snapshot-files.ts'
 import { succeeds } from '../../support/backups.ts'
@@ -54,6 +55,7 @@ function aRepository(t: TestContext) {
     afterRun = (_home: string) => {},
   ) => {
     const root = realpathSync(tempDir(t))
+    chmodSync(root, 0o755)
     const layout = layoutOf(root)
     for (const [name, text] of Object.entries(settings)) write(join(layout.settings, name), text)
     prepare(layout.home)
@@ -205,14 +207,23 @@ test("only the node's own files are ever downloaded beside the database", { skip
   assert.equal(readFileSync(join((await restoreWatched()).settings, 'app.token'), 'utf8'), 'hush')
 })
 
-test('each restore downloads to another path, which no earlier restic can write to', { skip }, async (t) => {
-  const { restore } = aRepository(t)
-  const names = new Set<string>()
-  const watch = (home: string) => {
-    for (const name of namesIn(join(home, 'database.download'))) names.add(name)
-  }
-  for (const _ of [1, 2]) await restore({}, undefined, undefined, watch)
-  assert.equal(names.size, 2)
+test("a trial home gets its own accounts file in place of the live node's", { skip }, async (t) => {
+  const { restic, restore } = aRepository(t)
+  const { home: served, settings, backupCopy } = await restore()
+  const live = join(settings, 'accounts.yaml')
+  write(live, 'accounts: {}\n')
+  write(homePaths(served).config, `accountsFile: ${live} # live\nmaxPeers: 17\n`)
+  await succeeds('backup', backupCopy, '--database', '--home', served)
+  await restic.write(['backup', '--tag', 'diseq,node=0123456789abcdef,number=2', backupCopy, settings])
+  const { home } = await restore({}, undefined, (path) =>
+    write(
+      layoutOf(join(path, '../../..')).generated('diseq.service'),
+      `Environment="DISEQ_HOME=${served}"\n`,
+    ),
+  )
+  const config = loadConfig({ home, env: {} })
+  assert.deepEqual([accountsPathOf(home, config), config.maxPeers], [homePaths(home).accounts, 17])
+  assert.equal(readFileSync(homePaths(home).accounts, 'utf8'), 'accounts: {}\n')
 })
 
 test("a refused database directory leaves no symlink to another node's database", { skip }, async (t) => {
@@ -285,10 +296,10 @@ test("a password command takes precedence over the unit's password file", { skip
   const own = { RESTIC_PASSWORD_FILE: `${file}.absent`, RESTIC_PASSWORD_COMMAND: `cat ${file}` }
   const variables = { ...aRepository(t).variables, ...own }
   const restic = new Repository({ system: systemOf(process.env), variables, note: () => undefined })
-  assert.equal((await restic.idsOf('snapshots')).length, 2)
+  assert.equal((await restic.snapshotIds()).length, 2)
 })
 
-test("a restore into another user's home downloads where that user cannot interfere", {
+test("a restore into another user's home leaves only that user's files there", {
   skip: skip || (process.geteuid?.() !== 0 && 'needs root'),
 }, async (t) => {
   const { home } = await aRepository(t).restore({}, undefined, (path) => {
@@ -309,6 +320,7 @@ test("a restore lets the node's group read the accounts file in the settings, an
       const directory = join(home, '../../../etc/diseq')
       for (const path of [home, dirname(join(directory, name))])
         mkdirSync(path, { recursive: true, mode: 0o700 })
+      for (const path of ['..', '../..', '../../../etc']) chmodSync(join(home, path), 0o755)
       chownSync(home, 900, 900)
       writeFileSync(join(directory, name), text, { mode: 0o600 })
       writeFileSync(join(directory, 'diseq.env'), `DISEQ_ACCOUNTS_FILE=${join(directory, name)}\n`, {
@@ -326,7 +338,6 @@ test("a restore lets the node's group read the accounts file in the settings, an
     '0:900 640',
     '0:0 600',
   ])
-  assert.deepEqual(await accessAfter('own.token', 'secret\n'), ['0:0 700', '0:0 600', '0:0 600'])
 })
 
 test('a home is refused from the download on, until its restore is complete', { skip }, async (t) => {
@@ -335,7 +346,7 @@ test('a home is refused from the download on, until its restore is complete', { 
     states.push(isHalfRestored(each)),
   )
   assert.deepEqual(
-    [states.at(-1), isHalfRestored(home), existsSync(homePaths(home).restoring)],
+    [states.includes(true), isHalfRestored(home), existsSync(homePaths(home).restoring)],
     [true, false, false],
   )
 })

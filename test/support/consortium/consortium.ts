@@ -210,7 +210,7 @@ export class Consortium {
 
 /** Does what the configuration tells Prometheus to do, whose token must read no message. */
 async function assertMonitored(server: Server): Promise<void> {
-  const read = (name: string) => server.read(`etc/prometheus/${name}`)
+  const read = (name: string) => server.read(`etc/prometheus/diseq/${name}`)
   const { rule_files, scrape_configs } = parse(read('prometheus.yml'))
   assert.match(read(rule_files[0]), /DiseqValidatorOpen/)
   const [{ authorization, static_configs }] = scrape_configs

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import {
   existsSync,
-  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -154,12 +153,11 @@ export class Machine {
     return printed
   }
 
-  /** The versions of the files whose change starts a backup; undefined without those units. */
+  /** The versions of the files whose change starts a backup; undefined without the timer that compares them. */
   #watchedFiles(): string | undefined {
-    const units = globSync('etc/systemd/system/diseq-backup*.path', { cwd: this.folder }).sort()
-    if (units.length === 0) return undefined
-    return units
-      .flatMap((unit) => readFileSync(join(this.folder, unit), 'utf8').match(/(?<=^PathChanged=).*/gm) ?? [])
+    if (!existsSync(join(this.folder, 'etc/systemd/system/diseq-changes.timer'))) return undefined
+    const names = ['keys', 'config.yaml', 'guards.yaml', 'denials.json', 'accounts.yaml']
+    return [...names.map((name) => join(this.home, name)), join(this.folder, 'etc/diseq')]
       .map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs)
       .join()
   }

@@ -1,39 +1,35 @@
 // `diseq service` on a machine of the manual, whose working directory stands for the root of its file system. The files and
 // the backups are real. Users, owners and systemd are left to test/soak/systemd.test.ts, and the machine starts the node.
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { explain } from '../../../src/cli/errors.ts'
 import { processTerminal } from '../../../src/cli/terminal.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
-import { readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
-import { variablesIn } from '../../../src/systemd/environment-file.ts'
+import { writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { type System, systemOf } from '../../../src/systemd/index.ts'
-import { repositoryIdOf } from '../../../src/systemd/restic.ts'
 
 const real = systemOf(process.env, process.cwd())
 const home = 'var/lib/diseq'
 const processId = 'var/lib/diseq/node.pid'
 const answer = (out = '') => Promise.resolve({ code: 0, out, err: '' })
 
-/** Today's installation requires a record that names the repository. A machine that skips its backups for speed writes no record,
- *  and an earlier release's job, which on a server only its own installation would run, names no repository. */
-async function completeRecord(): Promise<void> {
-  const repositoryId = repositoryIdOf(variablesIn(readFileSync('etc/diseq/backup.env', 'utf8')))
-  if (existsSync('.no-backups')) writeLastBackup(home, { time: Date.now(), hasSucceeded: true, repositoryId })
-  const last = await readLastBackup(home)
-  if (existsSync('.release') && last !== undefined) writeLastBackup(home, { ...last, repositoryId })
+/** A machine that skips its backups for speed has no job that writes the record. */
+function completeRecord(): void {
+  if (existsSync('.no-backups')) writeLastBackup(home, { time: Date.now(), hasSucceeded: true })
 }
 
 const system: System = {
   ...real,
   run(command, variables, listeners) {
     const line = command.join(' ')
-    if (command[0] === 'restic') return real.run(command, variables, listeners)
+    if (['restic', 'rm'].includes(command[0] ?? '')) return real.run(command, variables, listeners)
     if (line === 'systemctl restart diseq-backup.service')
       return real.run(command, variables, listeners).finally(completeRecord)
     if (command[0] === 'getent') return answer(`${command[2]}:x:${process.getuid?.()}:${process.getgid?.()}:`)
     // The machine gives its node ports that no file names, so the command must not compare the settings.
     if (line === 'systemctl restart diseq.service') rmSync('var/lib/diseq/node.settings', { force: true })
+    if (line === 'systemctl restart diseq.service' && existsSync(processId))
+      utimesSync(processId, new Date(), new Date())
     if (line === 'systemctl restart diseq.service' && !existsSync(processId)) {
       // The command waits for this file, but the machine starts the node only afterwards.
       writeFileSync(processId, '1\n')

@@ -51,7 +51,7 @@ esac
 [ $unit != diseq ] || [ -e etc/systemd/system/diseq.service ] || exec diseq start
 set -ae
 script=$(sed -nE -e 's#([= -])/(var|etc)/#\\1\\2/#g' -e 's/^Environment=(.*)/export "\\1"/p' \\
-  -e 's#^EnvironmentFile=([^-].*)#. ./\\1#p' -e 's#^EnvironmentFile=-(.*(signer|backup).env)#[ ! -e \\1 ] || . ./\\1#p' \\
+  -e 's#^EnvironmentFile=-(.*(signer|backup).env)#[ ! -e \\1 ] || . ./\\1#p' \\
   -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)
 eval "$script"`,
     // A backup server is a folder beside the machines.

@@ -81,8 +81,10 @@ export class Story {
       return load
     })
     for (const [title, chapter] of Object.entries(chapters)) {
-      let isWell = false
+      // A chapter that the command line skips has not failed.
+      let isWell = true
       await t.test(title, async () => {
+        isWell = false
         await chapter(this, tarball)
         await this.assertWell()
         isWell = true
@@ -131,6 +133,9 @@ export async function backsUpAfter(server: SystemdServer, action: () => Promise<
   )
   await server.until(isIdle)
 }
+
+/** Does at once what the timer does every minute. */
+export const compareFiles = (server: SystemdServer) => server.type('systemctl start diseq-changes')
 
 /** Takes these steps of the launch page as its only company. */
 export async function launchAlone(server: SystemdServer, numbers: readonly number[]): Promise<void> {

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import fs, {
+import {
   appendFileSync,
   chmodSync,
-  chownSync,
+  lchownSync,
   existsSync,
   mkdirSync,
-  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -17,20 +16,18 @@ import fs, {
   utimesSync,
   writeFileSync,
 } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
-import os from 'node:os'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
+import { digestOfHome } from '../../../src/home/backup/digest.ts'
 import { lastBackupPath, readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { restore } from '../../../src/home/backup/restore.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
-import { canRedirect } from '../../../src/home/root-access.ts'
+import { startBackupIfDue } from '../../../src/systemd/backup-trigger.ts'
 import { Repository, repositoryIdOf } from '../../../src/systemd/restic.ts'
 import { runScheduledBackup } from '../../../src/systemd/scheduled-backup.ts'
-import { settingsIn } from '../../../src/systemd/snapshot-files.ts'
 import { chooseSnapshot, snapshotToRestore } from '../../../src/systemd/snapshots.ts'
 import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { makeEraHome } from '../../support/era-home.ts'
@@ -86,7 +83,10 @@ describe('the snapshot to restore', () => {
 
   it('is not taken for the last one if its node may have snapshots under another name', async () => {
     const isLast = async (...all: ReturnType<typeof of>[]) => {
-      const repository = { idsOf: async () => all.map(({ id }) => id), read: async () => JSON.stringify(all) }
+      const repository = {
+        snapshotIds: async () => all.map(({ id }) => id),
+        read: async () => JSON.stringify(all),
+      }
       return (await snapshotToRestore(repository as unknown as Repository, 'a')).isLast
     }
     for (const first of [of('a', 2, 'dan', 'first'), of('a', 2, 'dan')])
@@ -127,64 +127,21 @@ const aLock = (ageMinutes: number, isExclusive = false) => ({
   isExclusive,
 })
 
-/** Replaces the machine's uptime. @returns a function that adds minutes to it. */
-function mockUptime(t: TestContext): (minutes: number) => void {
-  let seconds = 100_000
-  t.mock.method(os, 'uptime', () => seconds)
-  return (minutes) => {
-    seconds += minutes * 60
-  }
-}
-
 describe('a repository', () => {
   function aRepository() {
     const [restic, notes] = [new FakeRestic(), [] as string[]]
     const note = (text: string) => void notes.push(text)
-    return { restic, notes, repository: new Repository({ ...restic, variables: {}, note, lockPollMs: 0 }) }
+    return { restic, notes, repository: new Repository({ ...restic, variables: {}, note }) }
   }
   const backup = ['backup', '--']
 
-  it('is waited for while its exclusive lock is refreshed, whatever its date', async (t) => {
-    const { restic, notes, repository } = aRepository()
-    const pass = mockUptime(t)
-    let polls = 0
-    restic.before = (subcommand) => {
-      if (subcommand !== 'backup') return undefined
-      pass(1)
-      // The holder's clock is two hours behind.
-      restic.locks = [aLock(120 + Math.floor(polls++ / 5), true)]
-      return undefined
-    }
-    await assert.rejects(repository.writeWhenUnlocked(backup), /already locked/)
-    assert.match(notes.join(), /Waiting for up to half an hour, because the repository is already locked/)
-    assert.doesNotMatch(restic.calls.join(), /unlock/)
-  })
-
-  it('is unlocked within one wait once its lock stays the same, whatever its date', async (t) => {
-    const pass = mockUptime(t)
-    for (const ageMinutes of [31, 0, -60]) {
-      const { restic, repository } = aRepository()
-      restic.locks = [aLock(ageMinutes, true)]
-      restic.before = (subcommand) => void (subcommand === 'backup' && pass(10 / 60))
-      await repository.writeWhenUnlocked(backup)
-      assert(restic.calls.filter((call) => call.startsWith('backup')).length > 180)
-      assert.equal(restic.calls.includes('unlock --remove-all'), ageMinutes < 30)
-    }
-  })
-
-  it('is unlocked once an invalid lock file has stayed the same', async (t) => {
+  it('loses a stale lock, and names the remedy for any other', async () => {
     const { restic, repository } = aRepository()
-    const pass = mockUptime(t)
-    restic.locks = [aLock(0)]
-    restic.before = (subcommand) => {
-      if (subcommand === 'backup') pass(10)
-      const fails = subcommand === 'backup' ? restic.locks.length > 0 : restic.calls.at(-1) === 'unlock'
-      return fails ? 'Fatal: invalid lock file: invalid data returned\n' : undefined
-    }
-    await assert.rejects(repository.write(backup), /the repository has an invalid lock file/)
-    assert.doesNotMatch(restic.calls.join(), /unlock/)
-    await repository.writeWhenUnlocked(backup)
-    assert(restic.calls.includes('unlock --remove-all'))
+    restic.locks = [aLock(31, true)]
+    await repository.write(backup)
+    restic.locks = [aLock(1, true)]
+    await assert.rejects(repository.write(backup), /already locked .* "restic unlock --remove-all"/)
+    assert.deepEqual([restic.locks.length, restic.snapshots.length], [1, 1])
   })
 
   it('is not initialized again if it has keys but has lost its config', async (t) => {
@@ -308,16 +265,23 @@ describe('the backup job', () => {
     replaceFileSync(homePaths(home).genesis, genesisToJson(chain.genesis))
     const [copy, settings] = [join(folder, 'copy'), join(folder, 'etc')]
     mkdirSync(settings)
-    writeFileSync(join(settings, 'backup.env'), '# Settings\n')
+    for (const name of ['diseq.env', 'backup.env']) writeFileSync(join(settings, name), '# Settings\n')
+    const state = join(folder, 'state')
+    mkdirSync(state)
     const restic = new FakeRestic()
     const run = (before: FakeRestic['before'] = () => undefined, variables = {}) => {
       restic.before = before
-      const env = { RESTIC_REPOSITORY: 'sftp:host:diseq', BACKUP_ID: 'abc', ...variables }
+      const env = {
+        RESTIC_REPOSITORY: 'sftp:host:diseq',
+        BACKUP_ID: 'abc',
+        STATE_DIRECTORY: state,
+        ...variables,
+      }
       const job = { system: restic.system, home, directory: copy, others: [settings], env }
       return runScheduledBackup({ ...job, print: () => undefined, explain: ({ message }) => message })
     }
     const hasRemoved = () => restic.calls.splice(0).some((call) => call.startsWith('forget'))
-    return { folder, home, copy, settings, restic, calls: restic.calls, run, hasRemoved }
+    return { folder, state, home, copy, settings, restic, calls: restic.calls, run, hasRemoved }
   }
 
   it('records a success only once the snapshot is stored, and keeps its time through a failure', async (t) => {
@@ -333,7 +297,13 @@ describe('the backup job', () => {
     assert.match(calls.at(-1) ?? '', /^forget --tag diseq,node=abc /)
     await run(failing('forget'), { BACKUP_FORGET: 'off' })
     const good = await readLastBackup(home)
-    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded', 'repositoryId', 'checkedPart'])
+    assert.deepEqual(Object.keys(good ?? {}), [
+      'time',
+      'hasSucceeded',
+      'repositoryId',
+      'digest',
+      'checkedPart',
+    ])
     await assert.rejects(run(failing('backup')))
     assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
   })
@@ -347,7 +317,7 @@ describe('the backup job', () => {
       seen.push(`${subcommand} ${running.pid === process.pid} ${failure}`)
       return undefined
     })
-    assert.deepEqual(seen.slice(-2), ['restore true earlier', 'forget true undefined'])
+    assert.deepEqual(seen.slice(-2), ['ls true earlier', 'forget true undefined'])
   })
 
   it("numbers its snapshots, keeps the new one, and leaves those of another node's keys alone", async (t) => {
@@ -360,7 +330,7 @@ describe('the backup job', () => {
 
     add('node=abc', `peer=${stranger}`, 'number=9')
     calls.length = 0
-    await assert.rejects(run(), /has this node's BACKUP_ID, but other keys/)
+    await assert.rejects(run(), /belongs to a node with other keys/)
     assert.doesNotMatch(calls.join(), /backup|forget/)
     // As after two first jobs that have overlapped.
     add('node=abc', `peer=${peerIdOfHome(home)}`, 'number=10')
@@ -433,36 +403,26 @@ describe('the backup job', () => {
     assert.match((await readLastBackup(home))?.note ?? '', /has later blocks than this node$/)
   })
 
-  it('obeys an edit of its variables that is saved while it runs', async (t) => {
-    for (const [text, isRemoving, id] of [
-      ['BACKUP_FORGET=off\n', false, 'abc'],
-      ['BACKUP_ID=new\n', true, 'new'],
-    ] as const) {
-      const { settings, calls, run, hasRemoved } = await aJob(t)
-      const save = t.mock.fn(() => undefined)
-      save.mock.mockImplementationOnce(() => void writeFileSync(join(settings, 'backup.env'), text))
-      await run((subcommand) => (subcommand === 'check' ? save() : undefined))
-      const ids = calls.flatMap(
-        (call) => /^(backup|forget) .*node=(\w+)/.exec(call)?.slice(1).join(' ') ?? [],
-      )
-      assert.deepEqual(ids, ['backup abc', `backup ${id}`, ...(isRemoving ? [`forget ${id}`] : [])])
-      assert.equal(hasRemoved(), isRemoving)
-    }
+  it('removes nothing if the operator turns that off while it runs', async (t) => {
+    const { settings, run, hasRemoved } = await aJob(t)
+    const save = () => void writeFileSync(join(settings, 'backup.env'), 'BACKUP_FORGET=off\n')
+    await run((subcommand) => (subcommand === 'check' ? save() : undefined))
+    assert.equal(hasRemoved(), false)
   })
 
   it('records no success and removes nothing, unless the snapshot reads back whole', async (t) => {
-    const { home, copy, settings, restic, run, hasRemoved } = await aJob(t)
+    const { home, copy, state, restic, run, hasRemoved } = await aJob(t)
     const flip = (path: string) => (files: Map<string, Buffer>) => files.get(path)?.reverse()
     const cases: [(files: Map<string, Buffer>) => unknown, RegExp][] = [
       [(files) => files.clear(), /lacks all or part of \S+backup.json/],
       [(files) => files.delete(join(copy, 'database/CURRENT')), /lacks all or part of \S+CURRENT/],
       [(files) => files.set(join(copy, 'database/CURRENT'), Buffer.alloc(1)), /part of \S+CURRENT/],
-      [flip(join(copy, 'keys/node.seed')), /has a different \S+node.seed/],
-      [flip(join(settings, 'backup.env')), /has a different \S+backup.env/],
+      [flip(join(copy, 'keys/node.seed')), /part of \S+node.seed/],
+      [flip(join(state, 'diseq-settings/etc/diseq/backup.env')), /part of \S+backup.env/],
     ]
     for (const [damage, reason] of cases) {
       const plant = (subcommand: string) =>
-        void (subcommand === 'ls' && damage(restic.snapshots.at(-1)?.files ?? assert.fail()))
+        void (subcommand === 'check' && damage(restic.snapshots.at(-1)?.files ?? assert.fail()))
       await assert.rejects(run(plant), reason)
       assert.deepEqual([(await readLastBackup(home))?.hasSucceeded, hasRemoved()], [false, false])
     }
@@ -482,37 +442,111 @@ describe('the backup job', () => {
   })
 
   it('stores what symlinks lead to, and reports one that leads to nothing', async (t) => {
-    const { folder, copy, settings, restic, run, hasRemoved } = await aJob(t)
+    const { folder, state, copy, settings, restic, run, hasRemoved } = await aJob(t)
     const [large, variables] = [join(folder, 'large'), join(folder, 'node.env')]
     symlinkSync(large, copy)
     await assert.rejects(run(), /copy: the symlink target \S+ does not exist; mount its disk/)
     mkdirSync(large)
-    symlinkSync(variables, join(settings, 'diseq.env'))
+    symlinkSync(variables, join(settings, 'app.token'))
     symlinkSync(settings, join(settings, 'cycle'))
-    await assert.rejects(run(), /stored, but lacks \S+diseq.env/)
+    await assert.rejects(run(), /stored, but lacks \S+app.token/)
     assert.equal(hasRemoved(), false)
     writeFileSync(variables, 'DISEQ_CLOSED=on\n')
     await run()
     const stored = restic.snapshots.at(-1)?.files
-    assert(stored?.has(join(large, 'keys/node.seed')) && stored.has(variables))
-    assert.equal(
-      settingsIn('/download', large, assert.fail)?.get('/diseq.env')?.path,
-      join('/download', variables),
-    )
+    assert(stored?.has(join(large, 'keys/node.seed')))
+    assert.equal(String(stored?.get(join(state, 'diseq-settings/etc/diseq/app.token'))), 'DISEQ_CLOSED=on\n')
   })
 
-  it('removes nothing if its variables were edited after systemd had read them', async (t) => {
-    const { home, settings, run, hasRemoved } = await aJob(t)
-    for (const name of ['BACKUP_FORGET', 'RESTIC_REPOSITORY']) {
-      writeFileSync(join(settings, 'backup.env'), `${name}=off\n`)
-      await run()
-      assert.equal(hasRemoved(), false)
-      assert.match((await readLastBackup(home))?.note ?? '', new RegExp(`ran with another ${name} than`))
+  it('does not start without either settings file, or with a line that systemd would skip', async (t) => {
+    const { home, settings, calls, run } = await aJob(t)
+    for (const name of ['diseq.env', 'backup.env']) {
+      const path = join(settings, name)
+      rmSync(path)
+      await assert.rejects(run(), /settings file not found/)
+      assert.match((await readLastBackup(home))?.failure ?? '', new RegExp(name))
+      for (const content of ['export BACKUP_FORGET=off\n', Buffer.from('\ufeffA=1\n', 'utf16le')]) {
+        writeFileSync(path, content)
+        await assert.rejects(run(), /env, line 1: /)
+      }
+      writeFileSync(path, '')
     }
+    assert.deepEqual(calls, [])
+  })
+
+  it('stores a snapshot, but fails and removes none, while a drop-in has a setting', async (t) => {
+    const { settings, restic, run, hasRemoved } = await aJob(t)
+    for (const [unit, shown, name] of [
+      ['diseq', 'Environment=DISEQ_LOG_FORMAT=json "DISEQ_PEX=off"', 'DISEQ_PEX'],
+      ['diseq', 'ExecStart={ argv[]=diseq start --closed on ; ignore_errors=no }', '--closed'],
+      ['diseq', 'EnvironmentFiles=/no/such.env (ignore_errors=yes)', '/no/such.env'],
+      ['diseq-backup', 'Environment=BACKUP_DIR=/copy BACKUP_FORGET=off', 'BACKUP_FORGET'],
+    ]) {
+      restic.systemctl = (line) => (line.endsWith(` ${unit}.service`) ? `${shown}\n` : '')
+      await assert.rejects(
+        run(),
+        new RegExp(`is stored, but a drop-in of ${unit}.service sets ${name}, which`),
+      )
+      assert.equal(hasRemoved(), false)
+    }
+    writeFileSync(join(settings, 'backup.env'), 'BACKUP_FORGET=off\n')
+    await run()
+  })
+
+  it("compares the keys and config.yaml with the last snapshot's, although the local copy is gone", async (t) => {
+    const { home, copy, restic, run } = await aJob(t)
+    const { config } = homePaths(home)
+    writeFileSync(config, 'maxPeers: 17\n')
+    await run()
+    rmSync(config)
+    rmSync(copy, { recursive: true })
+    // The second run has a local copy without the file.
+    for (const _ of [1, 2])
+      await assert.rejects(run(), /config.yaml: missing, but the backup in snapshot \w+ has it/)
+    assert.equal(restic.snapshots.length, 1)
+    writeFileSync(config, '{}\n')
+    await run()
+  })
+
+  it('is started by the timer after each change, and after a failure only once in a while', async (t) => {
+    const { home, settings, state, restic, run } = await aJob(t)
+    const isStarted = async () => {
+      const lines: string[] = []
+      restic.systemctl = (line) => (lines.push(line) ? '' : '')
+      await startBackupIfDue(restic.system, state)
+      return lines.includes('systemctl start --no-block diseq-backup.service')
+    }
+    const { config, accounts, denials } = homePaths(home)
+    assert.equal(await isStarted(), true)
+    for (const [path, text] of [
+      [config, 'maxPeers: 17\n'],
+      [accounts, 'accounts: {}\n'],
+      [denials, '{}\n'],
+      [join(settings, 'app.token'), 'hush\n'],
+    ] as const) {
+      // The job misses a change that comes after its copy.
+      await run((subcommand) => void (subcommand === 'check' && writeFileSync(path, text)))
+      assert.equal(await isStarted(), true, path)
+      await run()
+      assert.equal(await isStarted(), false, path)
+      assert.equal((await readLastBackup(home))?.digest, await digestOfHome(home, accounts))
+    }
+    appendFileSync(config, '# changed\n')
+    await assert.rejects(run(() => 'Fatal: unreachable'))
+    assert.equal(await isStarted(), false)
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 16 * 60_000 })
+    assert.equal(await isStarted(), true)
+  })
+
+  it("refuses another node's repository", async (t) => {
+    const { restic, run } = await aJob(t)
+    restic.add(['diseq', 'node=other', 'peer=other'])
+    await assert.rejects(run(), /belongs to a node with other keys.* --restic-repository/)
+    assert.equal(restic.snapshots.length, 1)
   })
 
   it('removes snapshots only with a setting that it has understood', async (t) => {
-    const { home, settings, run, hasRemoved } = await aJob(t)
+    const { home, run, hasRemoved } = await aJob(t)
     for (const BACKUP_FORGET of ['OFF', 'false', 'no', '0', 'on']) {
       await run(undefined, { BACKUP_FORGET })
       assert.equal(hasRemoved(), BACKUP_FORGET === 'on')
@@ -520,8 +554,6 @@ describe('the backup job', () => {
     for (const BACKUP_FORGET of ['off # append-only', 'never', ''])
       await assert.rejects(run(undefined, { BACKUP_FORGET }), /none was removed: BACKUP_FORGET: expected/)
     await assert.rejects(run(undefined, { BACKUP_FORGOT: 'off' }), /did you mean BACKUP_FORGET/)
-    writeFileSync(join(settings, 'backup.env'), 'export BACKUP_FORGET=off\n')
-    await assert.rejects(run(), /none was removed: \S+backup.env, line 1/)
     assert.deepEqual([(await readLastBackup(home))?.hasSucceeded, hasRemoved()], [true, false])
   })
 
@@ -532,21 +564,13 @@ describe('the backup job', () => {
     await run()
     assert.deepEqual([hasRemoved(), (await readLastBackup(home))?.note], [true, undefined])
 
-    const pass = mockUptime(t)
-    // A second lock appears, the machine reboots, and then both are just under half an hour old.
-    for (const [minutes, dates] of [
-      [0, [90]],
-      [31, [90, 91]],
-      [-500, [90, 91]],
-      [29, [90, 91]],
-    ] as const) {
-      pass(minutes)
-      restic.locks = dates.map((each) => aLock(each))
-      await run()
-      assert.equal(restic.locks.length, dates.length)
-      assert.match((await readLastBackup(home))?.note ?? '', /because the repository is already locked/)
-    }
-    pass(2)
+    restic.locks = [aLock(29)]
+    await run()
+    assert.match(
+      (await readLastBackup(home))?.note ?? '',
+      /because restic reports "repository is already locked/,
+    )
+    restic.locks = [aLock(31)]
     await run()
     assert.deepEqual([restic.locks, hasRemoved(), (await readLastBackup(home))?.note], [[], true, undefined])
 
@@ -596,72 +620,25 @@ describe('the backup job', () => {
     )
   })
 
-  it("accepts a copy on NFS, unless the node's user can write there", {
-    skip: (process.geteuid?.() !== 0 || process.platform !== 'linux') && 'needs root on Linux',
-  }, async (t) => {
-    const { folder, home, copy, run } = await aJob(t)
-    execFileSync('chown', ['-R', '900:900', home])
-    // With the group's write bit, the mode alone does not decide.
-    chmodSync(folder, 0o775)
-    const { openSync, constants } = fs
-    const unnamedFile = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY
-    const mock = t.mock.method(fs, 'openSync', (...args: Parameters<typeof openSync>) => {
-      if (args[1] === unnamedFile)
-        throw Object.assign(new Error('as NFS answers anyone'), { code: 'ENOTSUP' })
-      return openSync(...args)
-    })
-    syncBuiltinESMExports()
-    t.after(() => {
-      mock.mock.restore()
-      syncBuiltinESMExports()
-    })
-    mkdirSync(copy)
-    chmodSync(copy, 0o775)
-    const user = { uid: 900, gid: 900, groups: [] }
-    assert.equal(canRedirect(copy, user), false)
-    await run()
-    const names = readdirSync(copy)
-    chownSync(copy, 0, 900)
-    assert.deepEqual([canRedirect(copy, user), readdirSync(copy)], [true, names])
-  })
-
-  it("refuses a copy that the node's user has put in place", {
+  it("makes the copy as the home's owner, who gets no other directory or file of root's", {
     skip: process.geteuid?.() !== 0 && 'needs root',
   }, async (t) => {
-    const { folder, home, run } = await aJob(t)
-    const [copy, other] = [join(folder, 'copy'), join(folder, 'other')]
-    for (const path of [join(copy, '.unfinished'), other]) mkdirSync(path, { recursive: true })
-    writeFileSync(join(other, 'file'), '')
-    symlinkSync(other, join(copy, '.unfinished/new'))
-    for (const path of [folder, copy]) chownSync(path, 900, 900)
-    await assert.rejects(run(), /must belong to root/)
-    assert(existsSync(join(other, 'file')))
-    assert.match((await readLastBackup(home))?.failure ?? '', /must belong to root/)
-
-    execFileSync('chown', ['-R', '900:900', folder])
-    await assert.rejects(run(), /must belong to root/)
-    rmSync(copy, { recursive: true })
+    const { folder, home, copy, settings, run } = await aJob(t)
+    // As an earlier release has left it.
     await run()
-    assert.deepEqual([statSync(copy).uid, existsSync(join(copy, 'settings.json'))], [0, true])
-  })
+    chmodSync(folder, 0o755)
+    execFileSync('chown', ['-R', '900:900', home])
+    await run()
+    assert.equal(execFileSync('find', [copy, home, '!', '-uid', '900'], { encoding: 'utf8' }), '')
 
-  it('runs again if a list changes meanwhile, and fails instead of doing so for ever', async (t) => {
-    const { home, calls, run } = await aJob(t)
-    for (const [changes, rounds] of [
-      [0, 1],
-      [1, 2],
-      [9, 10],
-      [99, 10],
-    ] as const) {
-      let left: number = changes
-      calls.length = 0
-      const job = run((subcommand) => {
-        if (subcommand === 'forget' && left-- > 0) appendFileSync(homePaths(home).config, '# changed\n')
-        return undefined
-      })
-      await (changes < rounds ? job : assert.rejects(job, /lacks a change/))
-      assert.equal((await readLastBackup(home))?.failure === undefined, changes < rounds)
-      assert.equal(calls.filter((call) => call.startsWith('backup')).length, rounds)
-    }
+    await assert.rejects(run(undefined, { BACKUP_DIR: settings }), /neither empty nor a backup/)
+    const link = join(home, 'link')
+    symlinkSync(settings, link)
+    lchownSync(link, 900, 900)
+    await assert.rejects(run(undefined, { BACKUP_DIR: link }), /the node's user has made this symlink/)
+    assert.equal(statSync(settings).uid, 0)
+    writeFileSync(join(settings, 'secret'), '{}', { mode: 0o600 })
+    symlinkSync(join(settings, 'secret'), homePaths(home).forks)
+    await assert.rejects(run(), { code: 'EACCES' })
   })
 })

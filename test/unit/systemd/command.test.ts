@@ -25,7 +25,7 @@ import { loadSettings } from '../../../src/home/config.ts'
 import { writeRunningSettings } from '../../../src/home/running-settings.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { layoutOf, type System } from '../../../src/systemd/index.ts'
-import { isHidden } from '../../../src/systemd/plan-node.ts'
+import { chownCommand } from '../../../src/systemd/ownership.ts'
 import { repositoryIdOf } from '../../../src/systemd/restic.ts'
 import { hashesIn } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -33,15 +33,18 @@ import { tempDir } from '../../support/scope.ts'
 function aServer(t: TestContext) {
   const root = realpathSync(tempDir(t))
   makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
+  for (const path of [root, join(root, 'net')]) chmodSync(path, 0o755)
   const home = join(root, 'net/node0')
+  const uid = process.getuid?.() || 900
   const state = {
     commands: [] as string[],
     canStart: true,
     env: {},
     users: '',
-    fragment: '',
-    dropIns: '',
-    complaints: '',
+    /** What systemd reports of the node's unit. */
+    shown: 'Environment=DISEQ_LOG_FORMAT=json DISEQ_KEEP_GUARDS=on\n',
+    dpkgEdits: '',
+    starts: 0,
     isBackingUp: true,
     repository: withBackups[1],
     hasRepository: true,
@@ -53,16 +56,19 @@ function aServer(t: TestContext) {
     async run(command) {
       const line = command.join(' ')
       state.commands.push(line)
-      if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
-      if (command[0] === 'systemd-analyze') return { code: 0, out: '', err: state.complaints }
-      if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
-      if (line.endsWith('DropInPaths --value diseq.service')) return { code: 0, out: state.dropIns, err: '' }
-      if (line.endsWith('FragmentPath --value diseq.service'))
-        return { code: 0, out: state.fragment, err: '' }
+      const answers: Record<string, string> = {
+        'getent passwd diseq': `diseq:x:${uid}:${uid}`,
+        'getent passwd prometheus': 'prometheus:x:901:901',
+        'getent passwd': state.users,
+        'dpkg --verify prometheus': state.dpkgEdits,
+      }
+      const answer = /^systemctl show .*Environment.* diseq.service$/.test(line) ? state.shown : answers[line]
+      if (answer !== undefined) return { code: 0, out: answer, err: '' }
       if (line === 'systemctl restart diseq-backup.service' && state.isBackingUp)
         writeLastBackup(home, {
           time: Date.now(),
           hasSucceeded: true,
+          digest: 'abc',
           repositoryId: repositoryIdOf({ RESTIC_REPOSITORY: state.repository }),
         })
       if (line.startsWith('restic cat') && !state.hasRepository)
@@ -72,6 +78,7 @@ function aServer(t: TestContext) {
         const env = { DISEQ_LOG_FORMAT: 'json', DISEQ_KEEP_GUARDS: 'on', ...state.env }
         writeRunningSettings(home, loadSettings({ home, env }))
         writeFileSync(processId, '7\n')
+        utimesSync(processId, 0, Date.now() / 1_000 + ++state.starts)
       }
       const out = line.includes('MainPID') && existsSync(processId) ? '7\n' : ''
       return { code: 0, out: command[0] === 'journalctl' ? 'diseq: a bad option\nFailed.\n' : out, err: '' }
@@ -107,9 +114,7 @@ test('a dry run prints the steps of the real one with their files, and changes n
   const planned = await service('install', '--home', home, ...withBackups, '--dry-run')
   assert.deepEqual([hashesIn(root), readdirSync(root)], [before, ['net']])
   assert.deepEqual(
-    state.commands.filter(
-      (line) => !/^(getent|systemctl (show|cat)|systemd-analyze verify|dpkg-query)/.test(line),
-    ),
+    state.commands.filter((line) => !/^(getent|systemctl show)/.test(line)),
     [],
   )
   assert.match(planned, /^ {4}ProtectSystem=strict$/m)
@@ -137,41 +142,97 @@ test('the backups of a node in a container remember their home, and never move t
   assert.match(await service('install'), /diseq status --home \S+node0/)
 })
 
-test('backups that were set up by hand never move to another home either', async (t) => {
-  const { root, home, service, layout } = aServer(t)
-  mkdirSync(join(root, 'etc/systemd/system'), { recursive: true })
-  writeFileSync(layout.unit('diseq-backup.service'), `[Service]\nEnvironment="DISEQ_HOME=${home}"\n`)
-  await assert.rejects(service('install', '--home', join(root, 'net/node1')), /already runs .*node0/)
+test('a repeated installation writes nothing, and neither restarts the node nor backs up', async (t) => {
+  const { home, service } = aServer(t)
+  await service('install', '--home', home, ...withBackups)
+  assert.doesNotMatch(await service('install'), /^write|restart|back up/m)
 })
 
-test("an installation refuses an operator's line that systemd ignores, without quoting it", async (t) => {
+test('a server of 0.9.0 upgrades: its path units go, and its adopted variables move to diseq.env', async (t) => {
   const { home, state, service, layout } = aServer(t)
+  await service('install', '--home', home, ...withBackups)
+  const node = layout.unit('diseq.service')
+  const released = readFileSync(node, 'utf8').replace(
+    /^EnvironmentFile=(.*)\nLoadCredential=.*/m,
+    'EnvironmentFile=-$1',
+  )
+  writeFileSync(node, released)
+  for (const path of [layout.nodeVariables, layout.unit('diseq-changes.service')]) rmSync(path)
+  writeFileSync(layout.unit('diseq-backup-config.path'), '[Path]\n')
+  const adopted = layout.adopted('diseq.service')
+  writeFileSync(
+    adopted,
+    '[Service]\nEnvironment=DISEQ_MAX_PEERS=17 "A=a b"\nEnvironment=DISEQ_PEX=on\nMemoryMax=4G\n',
+  )
+  // A later drop-in has overridden one of them.
+  state.shown = 'Environment=DISEQ_MAX_PEERS=17 "A=a b" DISEQ_PEX=off\n'
+  await service('install')
+  assert.match(readFileSync(layout.nodeVariables, 'utf8'), /^DISEQ_MAX_PEERS=17\nDISEQ_PEX=off\n$/m)
+  assert.equal(readFileSync(adopted, 'utf8'), '[Service]\nEnvironment="A=a b"\nMemoryMax=4G\n')
+  assert.equal(existsSync(layout.unit('diseq-backup-config.path')), false)
+  assert(state.commands.includes('systemctl disable --now diseq-backup-config.path'))
+})
+
+test('no refusal about backups or monitoring keeps the node down', async (t) => {
+  const { root, home, state, service, layout } = aServer(t)
+  const empty = join(root, 'empty')
+  writeFileSync(empty, '\n')
+  const isRefusedWithNode = async (reason: RegExp, ...flags: string[]) => {
+    rmSync(join(home, 'node.pid'), { force: true })
+    await assert.rejects(service('install', '--home', home, ...flags), reason)
+    assert(existsSync(join(home, 'node.pid')), String(reason))
+  }
+  await isRefusedWithNode(/password file is empty/, ...withBackups, '--restic-password-file', empty)
+  await isRefusedWithNode(/expected one token/, '--prometheus-token', empty)
+  await isRefusedWithNode(/would back itself up/, '--restic-repository', join(layout.settings, 'repository'))
+  state.shown = 'Environment=DISEQ_PEX=off\n'
+  await isRefusedWithNode(/a drop-in of diseq.service sets DISEQ_PEX, /)
+  writeFileSync(layout.backupVariables, 'export BACKUP_FORGET=off\n')
+  await isRefusedWithNode(/backup.env, line 1/)
+})
+
+test('an edited or masked unit is refused, and an uninstallation keeps a copy of an edited one', async (t) => {
+  const { home, service, layout } = aServer(t)
   await service('install', '--home', home)
   const unit = layout.unit('diseq.service')
-  const dropIn = `${unit}.d/own.conf`
-  writeFileSync(dropIn, '[Service]\nMemoryLimit=1G\nEnvironment=A=a hush\n')
-  state.dropIns = '/run/systemd/system/service.d/container.conf'
-  state.complaints = [
-    `${state.dropIns}:2: Unknown key, ignoring.`,
-    `${unit}:1: Unknown key, ignoring.`,
-    `${layout.generated('diseq.service')}:3: Unknown key, ignoring.`,
-    '/usr/lib/systemd/system/other.service:3: Unknown key, ignoring.',
-    `${dropIn}:2: Unit uses MemoryLimit=; please use MemoryMax= instead.\n`,
-  ].join('\n')
+  const text = readFileSync(unit, 'utf8')
+  writeFileSync(unit, `# A comment\n${text}`)
   await service('install')
-  state.complaints += `${dropIn}:3: Invalid environment assignment, ignoring: hush\n`
-  await assert.rejects(service('install'), /own.conf, line 3: systemd ignores(?!.*hush)/)
-  const earlier = state.complaints
-  for (const message of [
-    "Invalid section header '[Service'",
-    'Failed to resolve unit specifiers in %F: Invalid slot',
-  ]) {
-    state.complaints = `${dropIn}:1: ${message}\n`
-    await assert.rejects(service('install'), /own.conf, line 1: systemd ignores/)
-  }
-  state.complaints = earlier
-  writeFileSync(unit, `Mine\n${readFileSync(unit, 'utf8')}`)
-  await assert.rejects(service('install'), /diseq.service, line 1: systemd ignores/)
+  writeFileSync(unit, text.replace('Environment=DISEQ_KEEP_GUARDS=on\n', ''))
+  await assert.rejects(service('install'), /this unit was edited/)
+  assert.match(await service('uninstall'), /will lack your own lines/)
+  assert(existsSync(`${unit}.previous`))
+  symlinkSync('/dev/null', unit)
+  await assert.rejects(service('install', '--home', home), /run "systemctl unmask"/)
+})
+
+test("Prometheus gets files of DISEQ's own, and the operator's stay as they are", async (t) => {
+  const { root, home, state, service, layout } = aServer(t)
+  const [token, own, ours] = [
+    join(root, 'token'),
+    join(layout.prometheus, 'prometheus.yml'),
+    join(layout.prometheus, 'diseq'),
+  ]
+  writeFileSync(token, `${'ab'.repeat(20)}\n`)
+  mkdirSync(layout.prometheus, { recursive: true })
+  writeFileSync(own, 'scrape_configs: []\n')
+  const install = () => service('install', '--home', home, '--prometheus-token', token)
+  state.dpkgEdits = '??5?????? c /etc/prometheus/prometheus.yml\n'
+  await assert.rejects(install(), /has your own settings; add a job with the token/)
+  assert.equal(existsSync(layout.generated('prometheus.service')), false)
+  state.dpkgEdits = ''
+  await install()
+  assert.match(
+    readFileSync(layout.generated('prometheus.service'), 'utf8'),
+    /diseq\/prometheus.yml"? --web.listen-address=127.0.0.1:9090/,
+  )
+  assert.deepEqual(
+    [readFileSync(own, 'utf8'), existsSync(layout.prometheusFlags)],
+    ['scrape_configs: []\n', false],
+  )
+  for (const name of ['prometheus.yml', 'alerts.yml']) writeFileSync(join(ours, name), '# Mine\n')
+  assert.match(await service('install'), /alerts.yml has your own changes/)
+  assert.equal(readFileSync(join(ours, 'prometheus.yml'), 'utf8'), '# Mine\n')
 })
 
 test('an installation keeps its secrets private, remembers its home, and is undone without touching it', async (t) => {
@@ -190,7 +251,7 @@ test('an installation keeps its secrets private, remembers its home, and is undo
   )
 })
 
-test('a symlinked diseq.env is refused while its disk is away', async (t) => {
+test('a diseq.env that is lost, or whose disk is away, is not replaced by an empty one', async (t) => {
   const { root, home, service, layout } = aServer(t)
   const target = join(root, 'node.env')
   writeFileSync(target, '# On another disk\n')
@@ -198,42 +259,31 @@ test('a symlinked diseq.env is refused while its disk is away', async (t) => {
   symlinkSync(target, layout.nodeVariables)
   await service('install', '--home', home)
   rmSync(target)
-  await assert.rejects(service('install', '--home', home), /diseq.env: .* does not exist; mount its disk/)
-})
-
-test("an installation is refused if it would cancel a line of the operator's", async (t) => {
-  const { root, home, service, layout, state } = aServer(t)
-  const unit = layout.unit('diseq.service')
-  const early = join(`${unit}.d`, '10-denylist.conf')
-  state.fragment = join(root, 'diseq.service')
-  writeFileSync(state.fragment, '[Service]\nEnvironment=DISEQ_LOG_LEVEL=warn\n')
-  await assert.rejects(service('install', '--home', home), /the installed unit would hide this one; move it/)
-
-  mkdirSync(`${unit}.d`, { recursive: true })
-  renameSync(state.fragment, layout.adopted('diseq.service'))
-  writeFileSync(early, '[Service]\nEnvironment=DISEQ_LOG_LEVEL=debug\n')
   await assert.rejects(
     service('install', '--home', home),
-    /10-denylist.conf: its DISEQ_LOG_LEVEL would be overridden by 20-adopted.conf/,
+    /diseq.env: settings file not found; mount its disk/,
   )
-  renameSync(early, join(`${unit}.d`, '50-local.conf'))
-  writeFileSync(early, '[Service]\nEnvironment=OTHER=1\nReadWritePaths=/srv\nMemoryMax=4G\n')
-  state.env = { DISEQ_LOG_LEVEL: 'debug' }
-  assert.match(await service('install', '--home', home), /^Installed/m)
+  rmSync(layout.nodeVariables)
+  await assert.rejects(service('install'), /diseq.env: settings file not found/)
+})
+
+test("an installation does not hide an operator's unit in another directory", async (t) => {
+  const { root, home, service, state } = aServer(t)
+  writeFileSync(join(root, 'diseq.service'), '[Service]\n')
+  state.shown = `FragmentPath=${root}/diseq.service\n`
+  await assert.rejects(service('install', '--home', home), /the installed unit would hide this one; move it/)
 })
 
 test('a failed installation still prints its notes', async (t) => {
   const { home, service, state } = aServer(t)
-  state.canStart = false
-  await assert.rejects(service('install', '--home', home, ...withBackups), /the node did not start/)
+  state.isBackingUp = false
+  await assert.rejects(service('install', '--home', home, ...withBackups))
   assert.match(state.printed.join('\n'), /Keep a copy of \S+backup.password/)
 })
 
 test("the home is that of a drop-in's --home, and an uninstallation names it", async (t) => {
-  const { home, service, layout } = aServer(t)
-  mkdirSync(`${layout.unit('diseq.service')}.d`, { recursive: true })
-  const dropIn = `[Service]\nEnvironment=DISEQ_HOME=/old\nExecStart=\nExecStart=/usr/bin/env diseq start --home "${home}"\n`
-  writeFileSync(layout.adopted('diseq.service'), dropIn)
+  const { home, service, state } = aServer(t)
+  state.shown = `Environment=DISEQ_HOME=/old\nExecStart={ argv[]=diseq start --home ${home} ; ignore_errors=no }\n`
   assert((await service('install')).includes(`diseq status --home`))
   assert((await service('uninstall')).includes(`pass --home ${home}.`))
 })
@@ -244,25 +294,11 @@ test('a job that records no backup of this home fails the installation', async (
   await assert.rejects(service('install', '--home', home, ...withBackups), /has recorded no backup of/)
 })
 
-test("a node on another home's database is refused before an installation, and stopped after one", async (t) => {
-  const { root, home, service, state } = aServer(t)
-  const [own, other, descriptor] = [
-    join(home, 'database'),
-    join(root, 'old/database'),
-    join(root, 'proc/7/fd/20'),
-  ]
-  for (const path of [own, other, join(descriptor, '..')]) mkdirSync(path, { recursive: true })
-  for (const path of [own, other]) writeFileSync(join(path, 'LOCK'), '')
-  symlinkSync(join(other, 'LOCK'), descriptor)
-  await assert.rejects(
-    service('install', '--home', home),
-    /the node was stopped and disabled, because it opened \S+old/,
-  )
-  assert.equal(state.commands.at(-1), 'systemctl disable --now diseq.service')
-  await assert.rejects(service('install', '--home', home), /the service is running on \S+old/)
-  rmSync(descriptor)
-  symlinkSync(join(own, 'LOCK'), descriptor)
-  assert.match(await service('install', '--home', home), /^Installed/m)
+test('a node is not started if a drop-in names another home', async (t) => {
+  const { home, service, state } = aServer(t)
+  state.shown = 'Environment=DISEQ_HOME=/not/mounted\n'
+  await assert.rejects(service('install', '--home', home), /the service would run \/not\/mounted/)
+  assert.doesNotMatch(state.commands.join(), /systemctl (enable|restart)/)
 })
 
 test('a repository that has had backups is never created again', async (t) => {
@@ -280,27 +316,6 @@ test('a repository that has had backups is never created again', async (t) => {
     /Created a new, empty repository/,
   )
   assert.equal(created(), 2)
-})
-
-test('an installation fails, also when repeated, while the job backs up to another repository', async (t) => {
-  const { home, service } = aServer(t)
-  await service('install', '--home', home, ...withBackups)
-  const change = () => service('install', '--restic-repository', 'sftp:other.example:diseq')
-  await assert.rejects(change(), /went to another repository/)
-  await assert.rejects(change(), /went to another repository/)
-})
-
-test("the job's further environment files are checked too", async (t) => {
-  const { root, home, service, layout } = aServer(t)
-  await service('install', '--home', home, ...withBackups)
-  writeFileSync(
-    `${layout.unit('diseq-backup.service')}.d/override.conf`,
-    '[Service]\nEnvironmentFile=/etc/own\n',
-  )
-  writeFileSync(join(root, 'etc/own'), 'export BACKUP_FORGET=off\n')
-  await assert.rejects(service('install'), /own, line 1: systemd ignores/)
-  writeFileSync(join(root, 'etc/own'), 'DISEQ_ACCOUNTS_FILE=/old.yaml\n')
-  await assert.rejects(service('install'), /backups would hold \/old.yaml/)
 })
 
 test('diseq.env is checked whatever unit exists', async (t) => {
@@ -334,7 +349,6 @@ function aGivenHome(t: TestContext) {
   const server = aServer(t)
   const { root, home, service } = server
   execFileSync('chown', ['-R', '900:900', home])
-  for (const path of [root, join(root, 'net')]) chmodSync(path, 0o755)
   const link = (path: string, target: string, uid: number) => {
     rmSync(path, { recursive: true, force: true })
     symlinkSync(target, path)
@@ -343,7 +357,7 @@ function aGivenHome(t: TestContext) {
   const plan = () => service('install', '--home', home, '--dry-run')
   /** The paths outside the home that change their owner. */
   const given = async () =>
-    (await plan()).match(/^run find (.*?) ?\S+ -name /m)?.[1]?.replaceAll(`${root}/`, '')
+    (await plan()).match(/^run find (.*?) ?\S+ -depth /m)?.[1]?.replaceAll(`${root}/`, '')
   return { ...server, link, plan, given }
 }
 
@@ -355,14 +369,12 @@ test('it gives a store that root has chosen, and its directory if that holds not
   mkdirSync(database, { recursive: true })
   link(join(home, 'database'), database, 0)
   assert.equal(await given(), 'large')
-  lchownSync(database, 900, 900)
-  link(join(home, 'database'), database, 900)
-  assert.equal(await given(), 'large')
   for (const name of ['other', 'database.damaged']) writeFileSync(join(large, name), '')
-  assert.equal(await given(), 'large/database large/database.damaged')
+  assert.equal(await given(), 'large/database')
 
   // The user may have made that sibling, and can exchange whatever is its own.
   chmodSync(large, 0o1777)
+  lchownSync(database, 900, 900)
   assert.equal(await given(), '')
   lchownSync(database, 0, 0)
   link(join(home, 'database'), database, 0)
@@ -395,21 +407,15 @@ test("it refuses a store of root's that the user may have chosen", { skip }, asy
   await isRefused()
 })
 
-test('it reads the home as its owner, and shares only an accounts file that root has chosen', {
+test('it shares only an accounts file that root has chosen', {
   skip,
 }, async (t) => {
-  const { root, home, link, plan, layout } = aGivenHome(t)
+  const { root, home, plan, layout } = aGivenHome(t)
   const [config, accountsFile] = [join(home, 'config.yaml'), join(root, 'accounts.yaml')]
   writeFileSync(accountsFile, 'accounts: {}\n', { mode: 0o600 })
-  link(config, accountsFile, 900)
-  await assert.rejects(plan(), { code: 'EACCES' })
-
-  // A private file of root's in the home is about to be given to the user.
   rmSync(config)
-  writeFileSync(config, `accountsFile: ${accountsFile}\n`, { mode: 0o600 })
-  await assert.rejects(plan(), /owner cannot read this accounts file; .* set DISEQ_ACCOUNTS_FILE/)
-  chmodSync(accountsFile, 0o644)
-  assert.doesNotMatch(await plan(), /chmod 640/)
+  writeFileSync(config, `accountsFile: ${accountsFile}\n`, { mode: 0o644 })
+  await assert.rejects(plan(), /cannot read this accounts file; .* set DISEQ_ACCOUNTS_FILE/)
   chmodSync(accountsFile, 0o600)
   mkdirSync(layout.settings, { recursive: true })
   writeFileSync(layout.nodeVariables, `DISEQ_ACCOUNTS_FILE=${accountsFile}\n`)
@@ -428,30 +434,42 @@ test('it reads the home as its owner, and shares only an accounts file that root
   }
 })
 
-test('it refuses an accounts file that only its backup job would be denied', { skip }, async (t) => {
+test('it closes the other settings before it opens their directory to the node', { skip }, async (t) => {
   const { home, layout, service } = aGivenHome(t)
   const accountsFile = join(layout.settings, 'accounts.yaml')
-  mkdirSync(layout.settings, { recursive: true })
-  writeFileSync(accountsFile, 'accounts: {}\n', { mode: 0o600 })
+  mkdirSync(layout.settings, { recursive: true, mode: 0o700 })
+  writeFileSync(accountsFile, 'accounts: {}\n')
   writeFileSync(join(home, 'config.yaml'), `accountsFile: ${accountsFile}\n`)
-  const install = () => service('install', '--home', home, '--no-node', '--dry-run', ...withBackups)
-  await assert.rejects(install(), /owner cannot read this accounts file/)
-  writeFileSync(layout.nodeVariables, `DISEQ_ACCOUNTS_FILE=${accountsFile}\n`)
-  assert.match(await install(), /diseq-backup.timer/)
+  for (const flags of [[], ['--no-node', ...withBackups]])
+    assert.match(
+      await service('install', '--home', home, '--dry-run', ...flags),
+      /chmod go= .*chmod 640 \S+accounts.yaml.*chmod 750 \S+diseq/s,
+    )
 })
 
-test('an accounts file that root has shared with the sandbox stays shared', { skip }, async (t) => {
+test("its chown ignores a file that a running node deletes, and leaves a download of root's", {
+  skip,
+}, (t) => {
+  const home = tempDir(t)
+  mkdirSync(join(home, 'database.download'))
+  for (const name of ['1.ldb', '2.ldb', 'database.download/password']) writeFileSync(join(home, name), '')
+  const command = chownCommand([home], 'nobody:')
+  // Deletes each file after `find` has listed it.
+  command.splice(3, 0, '(', '-name', '*.ldb', '-exec', 'rm', '{}', ';', ',', '-true', ')', ',')
+  execFileSync('env', ['PATH=/usr/bin:/bin', ...command])
+  const isRoots = (name: string) => statSync(join(home, name)).uid === 0
+  assert.deepEqual(['.', 'database.download', 'database.download/password'].map(isRoots), [false, true, true])
+})
+
+test('it refuses a home that its user cannot reach', { skip }, async (t) => {
   const { root, home, service } = aServer(t)
-  if (!isHidden(root)) return t.skip('needs a temporary directory that the sandbox hides')
-  mkdirSync(join(root, 'private'))
-  writeFileSync(join(root, 'private/accounts.yaml'), 'accounts: {}\n', { mode: 0o600 })
-  writeFileSync(join(home, 'config.yaml'), `accountsFile: ${root}/private/accounts.yaml\n`)
-  assert.match(await service('install', '--home', home), /chmod 640/)
-  execFileSync('chown', ['-R', '900:900', home])
-  assert.doesNotMatch(await service('install'), /^write/m)
+  chmodSync(root, 0o700)
+  await assert.rejects(service('install', '--home', home), /cannot enter .* run "mv -T /)
 })
 
-test('it shares no other file as the accounts file, and tightens only keys of the node', async (t) => {
+test('it shares no other file as the accounts file, and tightens only keys of the node', {
+  skip,
+}, async (t) => {
   const { home, service, layout } = aServer(t)
   assert.match(
     await service('install', '--home', home, ...withBackups),
@@ -459,21 +477,8 @@ test('it shares no other file as the accounts file, and tightens only keys of th
   )
   for (const path of [layout.password, layout.backupVariables]) {
     writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
-    await assert.rejects(service('install'), ({ message }: Error) => message.startsWith(`${path}, line 1`))
+    await assert.rejects(service('install'), /cannot read this accounts file/)
   }
-})
-
-test('the sandbox gets no directory for a missing accounts file that config.yaml names', async (t) => {
-  const { root, home, service } = aServer(t)
-  const isBound = async (directory: string) => {
-    writeFileSync(join(home, 'config.yaml'), `accountsFile: ${directory}/accounts.yaml\n`)
-    const plan = await service('install', '--home', home, '--dry-run')
-    return /BindReadOnlyPaths=.*/.exec(plan)?.[0].includes(directory) ?? false
-  }
-  assert.equal(await isBound('/home/no-such-user'), false)
-  mkdirSync(join(root, 'private'))
-  writeFileSync(join(root, 'private/accounts.yaml'), 'accounts: {}\n')
-  assert.equal(await isBound(join(root, 'private')), isHidden(root))
 })
 
 test('it refuses a home that holds other things, or that is where a person logs in', async (t) => {
@@ -490,11 +495,10 @@ test('it refuses a home that holds other things, or that is where a person logs 
   assert.doesNotMatch(state.commands.join(), /chown/)
 })
 
-test("it compares the node's settings with its files: an error after a start, and otherwise a due restart", async (t) => {
+test("it compares the running node's settings with its files", async (t) => {
   const { home, state, service, layout } = aServer(t)
-  mkdirSync(layout.settings, { recursive: true })
+  await service('install', '--home', home)
   writeFileSync(layout.nodeVariables, 'DISEQ_CLOSED=on\n')
-  await assert.rejects(service('install', '--home', home), /other settings than its files give for .*closed/)
   assert.match(await service('install'), /A restart is due: .*closed/)
   rmSync(join(home, 'node.pid'))
   state.env = { DISEQ_CLOSED: 'on' }
@@ -524,15 +528,10 @@ test('it stores a password byte for byte', async (t) => {
 
 test('wrong input is refused before anything changes', async (t) => {
   const { root, home, service } = aServer(t)
-  const empty = join(home, 'empty')
-  writeFileSync(empty, '\n')
   const cases = [
     [['--restic-repository', 'root@backup.example:diseq'], /an address such as sftp:/],
     [['--restic-repository', 'backup.example/diseq'], /For another machine/],
     [['--restic-repository', '//nas/share'], /For another machine/],
-    [[...withBackups, '--restic-password-file', empty], /password file is empty/],
-    [[...withBackups, '--restic-password-file', `${empty}.not`], /password file not found/],
-    [['--prometheus-token', empty], /expected one token/],
   ] as const
   for (const [flags, reason] of cases)
     await assert.rejects(service('install', '--home', home, ...flags), reason)

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { firstFaultIn, variablesIn, withVariable } from '../../../src/systemd/environment-file.ts'
+import {
+  firstFaultIn,
+  loadServiceVariables,
+  variablesIn,
+  withVariable,
+} from '../../../src/systemd/environment-file.ts'
+import { tempDir } from '../../support/scope.ts'
 import { misreadFiles, readableFiles } from '../../support/systemd/environment-files.ts'
 
 test('an environment file gives the values that systemd takes from it', () => {
@@ -26,4 +34,14 @@ test('setting a variable leaves the other entries whole, also those of several l
 test('a value with both kinds of quotes is read back as it was written', () => {
   const value = `--title='a "b" $c \\d'`
   assert.equal(variablesIn(withVariable('', 'A', value)).A, value)
+})
+
+test("a process of the service reads its unit's credential, and refuses a faulty one", (t) => {
+  const env = { CREDENTIALS_DIRECTORY: tempDir(t) }
+  const path = join(env.CREDENTIALS_DIRECTORY, 'diseq.env')
+  writeFileSync(path, 'DISEQ_CLOSED=on\n')
+  loadServiceVariables(env)
+  assert.deepEqual(env, { ...env, DISEQ_CLOSED: 'on' })
+  writeFileSync(path, 'export DISEQ_CLOSED=on\n')
+  assert.throws(() => loadServiceVariables(env), /\/etc\/diseq\/diseq.env, line 1: /)
 })

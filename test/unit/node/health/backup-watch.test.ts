@@ -9,6 +9,7 @@ import {
   runningHere,
   writeLastBackup,
 } from '../../../../src/home/backup/last-backup.ts'
+import { digestOfHome } from '../../../../src/home/backup/digest.ts'
 import { BackupWatch, backupViewOf } from '../../../../src/node/health/backup-watch.ts'
 import { tempDir } from '../../../support/scope.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -64,7 +65,7 @@ test('a backup that is dated in the future does not silence the alarm', () => {
 
 test('a node follows the record in its home, and reports a damaged one', async (t) => {
   const home = tempDir(t)
-  const watch = new BackupWatch(home)
+  const watch = new BackupWatch(home, join(home, 'accounts.yaml'))
   writeLastBackup(home, { time, hasSucceeded: true })
   t.after(watch.start())
   await waitFor('the record is read', () => watch.view?.time === time)
@@ -72,6 +73,28 @@ test('a node follows the record in its home, and reports a damaged one', async (
   await waitFor('the damage is reported', () => /damaged/.test(watch.view?.problem ?? ''))
   rmSync(lastBackupPath(home))
   await waitFor('the record is gone', () => watch.view === undefined)
+})
+
+test('a node raises the alarm once its accounts have differed from the last backup for five minutes', async (t) => {
+  const home = tempDir(t)
+  const accounts = join(home, 'accounts.yaml')
+  const record = async () =>
+    writeLastBackup(home, {
+      time: Date.now(),
+      hasSucceeded: true,
+      digest: await digestOfHome(home, accounts),
+    })
+  await record()
+  writeFileSync(accounts, 'accounts: {}\n')
+  const watch = new BackupWatch(home, accounts)
+  t.after(watch.start())
+  await waitFor('the record is read', () => watch.view)
+  assert.equal(watch.view?.problem, null)
+  const now = performance.now.bind(performance)
+  t.mock.method(performance, 'now', () => now() + 5 * 60_000)
+  assert.match(watch.view?.problem ?? '', /have differed from the last backup for 5 min/)
+  await record()
+  await waitFor('the alarm ends', () => watch.view?.problem === null)
 })
 
 test('writing the record follows no symlink that the node has left in its home', (t) => {
