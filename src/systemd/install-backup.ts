@@ -11,9 +11,9 @@ import { isHidden, isInside, retiredUnits, units } from './layout.ts'
 import { ifThere, isSymlink, namesIn, statsOf, textOf } from './optional-files.ts'
 import { otherOwnerOf, type RunTask } from './owner-process.ts'
 import type { NodeHome } from './owner-tasks.ts'
-import { inputsOf, shareFiles } from './ownership.ts'
+import { closedParentOf, inputsOf, requireReachable, shareFiles } from './ownership.ts'
 import { type Password, Repository, repositoryIdOf, withoutPassword } from './restic.ts'
-import { lastSnapshotOf, listSnapshots } from './snapshots.ts'
+import { listSnapshots, snapshotsOf } from './snapshots.ts'
 import { reportingWait, ServiceError, systemdPath, type Variables } from './system.ts'
 
 export interface BackupOptions {
@@ -56,8 +56,7 @@ export async function installBackups(
   const variables = variablesIn(text)
   const copy = variables.BACKUP_DIR ?? copyDirectoryOf(installer, home)
   requireOutside([copy, layout.settings], repository)
-  const accountsFile = await runTask('accountsFileOf', node)
-  await shareAccounts(installer, node, accountsFile)
+  const accountsFile = await shareInputs(installer, node, runTask)
 
   const last = await runTask('readLastBackup', home)
   // A restored home has no record. An installation writes BACKUP_ID only after it has opened the repository.
@@ -119,12 +118,22 @@ function requireOutside(backedUp: readonly string[], repository = ''): void {
     throw new ServiceError(`${path}: the repository would back itself up; choose one outside ${outer}`)
 }
 
-/** The home's owner makes the local copy, also where a container runs the node. @throws ServiceError */
-async function shareAccounts(installer: Installer, node: NodeHome, accountsFile: string): Promise<void> {
+/** The home's owner makes the local copy, without the mounts that a container or the node's sandbox has.
+ *  @returns the accounts file. @throws ServiceError if that user cannot reach it, or the home. */
+async function shareInputs(installer: Installer, node: NodeHome, runTask: RunTask): Promise<string> {
+  const { settings, nodeVariables } = installer.layout
   const ids = otherOwnerOf(node.home)
-  if (ids === undefined) return
+  if (ids === undefined) return runTask('accountsFileOf', node)
   const user = { name: ids.name ?? String(ids.uid), ids }
+  requireReachable(installer, node.home, user)
+  const accountsFile = await runTask('accountsFileOf', node)
   await shareFiles(installer, inputsOf(installer, node, accountsFile, user), user)
+  const closed = closedParentOf(accountsFile, user)
+  if (closed !== undefined && !isInside(closed, settings))
+    throw new ServiceError(
+      `${accountsFile}: the backups run as the user ${user.name}, who cannot enter ${closed}; move this file to ${settings}, set DISEQ_ACCOUNTS_FILE to it in ${nodeVariables}, and repeat this command`,
+    )
+  return accountsFile
 }
 
 /** The repository is tested before an existing password is replaced, so that a mistake cannot break a working backup.
@@ -170,7 +179,7 @@ async function setUpRepository(
       note(
         `Created a new, empty repository at ${address}. If it should have existed, or be on a share, check that its disk is mounted.`,
       )
-    else lastSnapshotOf({ id: variables.BACKUP_ID, ...(await peerIdsOf()) }, await listSnapshots(repository))
+    else snapshotsOf({ id: variables.BACKUP_ID, ...(await peerIdsOf()) }, await listSnapshots(repository))
   })
   if (password === undefined) return isNew
   if (ifThere(() => readFileSync(layout.password))?.equals(password.bytes) === false)

@@ -16,6 +16,7 @@ import {
   createUser,
   inputsOf,
   requireOwnDirectory,
+  requireReachable,
   shareFiles,
   storesOf,
   userOf,
@@ -26,6 +27,7 @@ import { servedHomeOf, type UnitSettings } from './unit-settings.ts'
 /** After this time it is enough that the node has its database open, because a migration can take longer. */
 const startTimeoutMs = 60_000
 const pollMs = 200
+const systemdVersionMin = 247
 
 /** A repeated installation restarts the node only if its program or its units have changed.
  *  @param prepare is called before the first change. @throws ServiceError or HomeError */
@@ -38,6 +40,7 @@ export async function installNode(
   const { system, layout, notes } = installer
   const { home, env } = node
   const { database, processId } = homePaths(home)
+  await requireCredentials(system)
   const isRunning = await isServiceRunning(system)
   if (!isRunning && isDatabaseOpen(home))
     throw new ServiceError(
@@ -50,6 +53,7 @@ export async function installNode(
     )
   installer.requireUnedited(units.node)
   const user = await userOf(system, unit.userName ?? serviceUser)
+  requireReachable(installer, home, user)
   const accountsFileOf = () => withOwnerOf(home, (runTask) => runTask('accountsFileOf', node))
   // Root may have left a private config.yaml, which the owner can read once it has been given the home.
   const named = await accountsFileOf().catch((error: unknown) => {
@@ -102,6 +106,16 @@ export async function installNode(
   if (options.length > 0)
     notes.push(
       `A restart is due: the node runs with other settings than its files give for ${options.join(', ')}. Run "systemctl restart diseq".`,
+    )
+}
+
+/** An older systemd ignores `LoadCredential=`, so the node could not check its settings file. @throws ServiceError */
+async function requireCredentials(system: System): Promise<void> {
+  const { out } = await system.run(['systemctl', 'show', '--property=Version', '--value'])
+  const version = Number(/\d+/.exec(out)?.[0])
+  if (version < systemdVersionMin)
+    throw new ServiceError(
+      `the node's unit needs systemd ${systemdVersionMin}, but this server has ${version}; upgrade its system, or run the node in a container and add --no-node`,
     )
 }
 

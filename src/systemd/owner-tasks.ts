@@ -98,11 +98,8 @@ export const tasks = {
     const { config } = homePaths(directory)
     const document = parseDocument(readTextFile(config))
     if (!document.has('accountsFile')) return
-    const [start, , end] = (document.get('accountsFile', true) as { range: [number, number, number] }).range
-    writeFileSync(
-      config,
-      `${readTextFile(config).slice(0, start)}accounts.yaml\n${readTextFile(config).slice(end)}`,
-    )
+    document.set('accountsFile', 'accounts.yaml')
+    writeFileSync(config, String(document))
     const files = await hashFiles(directory)
     writeFileSync(join(directory, contentsName), contentsText({ ...contents, files }))
   },

@@ -27,13 +27,13 @@ const parentsOf = (path: string): string[] =>
 const isVariantOf = (name: string, stem: string) => `${name}.`.replace(/^\./, '').startsWith(`${stem}.`)
 
 /** Whether a file's mode gives the user a right. A missing file denies nothing. */
-function allows(stats: Stats | undefined, { ids }: User, right: number): boolean {
+function allows(stats: Stats | undefined, { ids }: Pick<User, 'ids'>, right: number): boolean {
   if (stats === undefined) return true
   return ((stats.mode >> (stats.uid === ids?.uid ? 6 : stats.gid === ids?.gid ? 3 : 0)) & right) !== 0
 }
 
 /** Whether the user can put another file in the place of this one, or has made a symlink on the way to it. */
-function canExchange(path: string, user: User): boolean {
+export function canExchange(path: string, user: Pick<User, 'ids'>): boolean {
   const isUsers = (stats: Stats | undefined) => stats === undefined || stats.uid === user.ids?.uid
   const entries = [path, ifThere(() => realpathSync(path)) ?? path].flatMap((each) => [
     ...parentsOf(each),
@@ -70,7 +70,21 @@ export async function createUser(installer: Installer, { name, ids }: User, home
   )
 }
 
-/** Refuses a home that the user cannot reach, or that also serves another purpose, because the user gets everything in it.
+/** The first directory on the way to a path that the user cannot enter. */
+export function closedParentOf(path: string, user: User): string | undefined {
+  return parentsOf(path).find((parent) => !allows(statsOf(parent), user, enter))
+}
+
+/** @throws ServiceError */
+export function requireReachable({ layout }: Installer, home: string, user: User): void {
+  const closed = closedParentOf(home, user)
+  if (closed !== undefined)
+    throw new ServiceError(
+      `${home}: the user ${user.name} cannot enter ${closed}; stop the node, run "mv -T ${quoted(home)} ${layout.home}", and repeat this command with --home ${layout.home}`,
+    )
+}
+
+/** Refuses a home that also serves another purpose, because the user gets everything in it.
  *  @param inputs the files that the node's settings name, which may be in the home. @throws ServiceError */
 export async function requireOwnDirectory(
   { system, layout, notes }: Installer,
@@ -78,11 +92,6 @@ export async function requireOwnDirectory(
   user: User,
   inputs: readonly string[],
 ): Promise<void> {
-  const closed = parentsOf(home).find((path) => !allows(statsOf(path), user, enter))
-  if (closed !== undefined)
-    throw new ServiceError(
-      `${home}: the user ${user.name} cannot enter ${closed}; stop the node, run "mv -T ${quoted(home)} ${layout.home}", and repeat this command with --home ${layout.home}`,
-    )
   const remedy = `move the node's files to a directory of their own, such as ${layout.home}, and name that with --home`
   // A shell or sshd would trust the files that the node creates in a person's home directory.
   for (const [name, , , , , directory] of (await system.run(['getent', 'passwd'])).out

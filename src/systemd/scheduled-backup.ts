@@ -1,7 +1,7 @@
 // The job of the backup unit: a backup on the local disk, a snapshot of it that has been read back from the repository,
 // and the record of both. The home's owner makes the backup and the record. Root has the secrets, and runs restic.
-import { lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
-import { dirname, isAbsolute, join } from 'node:path'
+import { readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isBackup } from '../home/backup/contents.ts'
 import { workName } from '../home/backup/destination.ts'
 import { digestOfBackup } from '../home/backup/digest.ts'
@@ -17,11 +17,11 @@ import { units } from './layout.ts'
 import { isSymlink, namesIn, statsOf } from './optional-files.ts'
 import { nodeVariablesIn, otherOwnerOf, type RunTask, withOwnerOf } from './owner-process.ts'
 import type { NodeHome } from './owner-tasks.ts'
-import { chownCommand } from './ownership.ts'
+import { canExchange, chownCommand } from './ownership.ts'
 import { addressOf, Repository, repositoryIdOf } from './restic.ts'
 import { readSettingFiles, type SettingFiles, stageSettings } from './saved-settings.ts'
-import { checkedParts, checkRepository, keyFilesOf, verifySnapshot } from './snapshot-files.ts'
-import { lastSnapshotOf, listSnapshots, removeOldSnapshots, storeSnapshot } from './snapshots.ts'
+import { checkedParts, checkRepository, lastKeyFiles, verifySnapshot } from './snapshot-files.ts'
+import { listSnapshots, removeOldSnapshots, snapshotsOf, storeSnapshot } from './snapshots.ts'
 import { inPrivateDirectory, outputOf, ServiceError, type System, type Variables } from './system.ts'
 import { settingsOfUnit, unsavedSettingOf, variablesOfNode } from './unit-settings.ts'
 
@@ -114,31 +114,30 @@ async function backUp(
   requireRoom(addressOf(env), home, copy)
   const repository = new Repository({ system, variables: env, note: print })
   const source = { id: env.BACKUP_ID || undefined, ...(await runTask('peerIdsOf', node)) }
-  const last = lastSnapshotOf(source, await listSnapshots(repository))
-  // The local copy notices a lost key only while it has that key itself. Damage in the repository must not prevent a new
-  // snapshot, and the check below reports it.
-  const lastFiles =
-    last &&
-    (await keyFilesOf(repository, last).catch(({ message }: Error) =>
-      print(`The keys were not compared: ${message}`),
-    ))
-  if (last && lastFiles)
-    await runTask('requireKeysOf', node, copy, `snapshot ${last.id.slice(0, 8)}`, lastFiles)
+  const earlier = snapshotsOf(source, await listSnapshots(repository))
+  // A part that fails is checked again, so the alarm stays until the damage is repaired.
+  const part = (checkedPart % checkedParts) + 1
+  // The local copy notices a lost key only while it has that key itself.
+  const saved = await lastKeyFiles(repository, earlier).catch(async (error: unknown) => {
+    // If the cause is damage, the check describes it better.
+    await checkRepository(repository, part)
+    throw error
+  })
+  if (saved) await runTask('requireKeysOf', node, copy, `snapshot ${saved.id.slice(0, 8)}`, saved.files)
 
   const staged = stageSettings(state, files, copy)
   const paths = [copy, staged, ...further.filter(exists).map((path) => realpathSync(path))]
   const { snapshot, all, summary } = await storeSnapshot(repository, source, {
     paths,
     height: contents.database?.height ?? 0,
-    last,
+    last: earlier[0],
   })
   print(summary.trim())
-  // A part that fails is checked again, so the alarm stays until the damage is repaired.
-  const part = (checkedPart % checkedParts) + 1
+  const digest = digestOfBackup(contents)
+  // If a check fails, each repeat would add a snapshot, and remove none.
+  writeAttempt(state, { ...attempt, isStored: true, homeDigest: digest })
   await checkRepository(repository, part)
   await verifySnapshot(repository, snapshot.id, { copy, staged, contents })
-  const digest = digestOfBackup(contents)
-  writeAttempt(state, { ...attempt, isStored: true, homeDigest: digest })
   await onStored({
     time: contents.time,
     hasSucceeded: true,
@@ -189,13 +188,14 @@ async function readSettings({ system, env: ofUnit, home, others: [settings] }: J
  *  @returns its real path. @throws ServiceError */
 async function prepareCopy({ system, home }: Job, directory: string): Promise<string> {
   const owner = otherOwnerOf(home)
-  if (isSymlink(directory) && !exists(behindLinks(directory)))
+  const isLink = isSymlink(directory)
+  if (isLink && !exists(behindLinks(directory)))
     throw new ServiceError(
       `${directory}: the symlink target ${behindLinks(directory)} does not exist; mount its disk`,
     )
-  if (isSymlink(directory) && owner?.uid === lstatSync(directory).uid)
+  if (isLink && owner !== undefined && canExchange(directory, { ids: owner }))
     throw new ServiceError(
-      `${directory}: the node's user has made this symlink; remove it, or name its target as BACKUP_DIR`,
+      `${directory}: the node's user can redirect this symlink; remove it, or name its target as BACKUP_DIR`,
     )
   // The job's umask must not close a new parent to the owner.
   const umask = process.umask(0o022)
@@ -205,7 +205,8 @@ async function prepareCopy({ system, home }: Job, directory: string): Promise<st
   } finally {
     process.umask(umask)
   }
-  const copy = realpathSync(directory)
+  // Beside the database, the owner can put a symlink here at any moment. Neither `chown` nor restic follows it.
+  const copy = isLink ? realpathSync(directory) : join(realpathSync(dirname(directory)), basename(directory))
   if (owner === undefined || statSync(copy).uid === owner.uid) return copy
   const names = namesIn(copy).filter((name) => name !== 'lost+found')
   if (names.length > 0 && !names.includes(workName) && !isBackup(copy))

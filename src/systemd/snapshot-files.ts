@@ -12,6 +12,7 @@ import {
   keyNames,
   listName,
 } from '../home/backup/contents.ts'
+import { toError } from '../util/errors.ts'
 import { isJson } from '../util/json.ts'
 import { statsOf } from './optional-files.ts'
 import type { Repository } from './restic.ts'
@@ -21,6 +22,11 @@ import { inPrivateDirectory, ServiceError } from './system.ts'
 
 /** Each backup reads one part of the repository's data, so this many backups read all of it. */
 export const checkedParts = 30
+/** How many snapshots the job tries to download keys from. */
+const unreadableMax = 3
+
+/** The snapshot was read, but holds no backup, or several. */
+class UnusableSnapshot extends ServiceError {}
 
 /** Checks that the repository has every pack that a snapshot needs, and reads one part of its data.
  *  @param part from 1 to `checkedParts`. @throws ServiceError */
@@ -71,9 +77,28 @@ export function verifySnapshot(
   })
 }
 
+/** The key files of the first of these snapshots that has any. One damaged snapshot must not prevent all later ones.
+ *  @throws ServiceError if none could be read, because a new snapshot would then hide the loss of a key for good. */
+export async function lastKeyFiles(
+  repository: Repository,
+  snapshots: readonly Snapshot[],
+): Promise<{ readonly id: string; readonly files: Map<string, Buffer> } | undefined> {
+  const failures: string[] = []
+  for (const snapshot of snapshots) {
+    try {
+      return { id: snapshot.id, files: await keyFilesOf(repository, snapshot) }
+    } catch (error) {
+      if (!(error instanceof UnusableSnapshot)) failures.push(toError(error).message)
+      if (failures.length === unreadableMax) break
+    }
+  }
+  if (failures.length === 0) return undefined
+  throw new ServiceError(`the keys cannot be compared with the last snapshot's: ${failures[0]}`)
+}
+
 /** The manifest, keys and config.yaml of a snapshot's backup, by name. A file counts only if the manifest has its hash, so
  *  the node's user gets none of root's through a symlink. @throws ServiceError */
-export function keyFilesOf(repository: Repository, snapshot: Snapshot): Promise<Map<string, Buffer>> {
+function keyFilesOf(repository: Repository, snapshot: Snapshot): Promise<Map<string, Buffer>> {
   return inPrivateDirectory(async (download) => {
     const names = [...keyNames, 'config.yaml']
     const { backup } = await downloadOutline(repository, snapshot, names, download)
@@ -104,7 +129,7 @@ export async function downloadOutline(
   const found = own.length > 0 ? own : backups
   const [backup, other] = found
   if (backup !== undefined && other === undefined) return { backup, staged, roots }
-  throw new ServiceError(
+  throw new UnusableSnapshot(
     backup === undefined
       ? `snapshot ${describeSnapshot(snapshot)} holds no complete backup; choose another with --snapshot`
       : `snapshot ${describeSnapshot(snapshot)} holds several backups, ${found.map(storedPathOf).join(' and ')}; download it with "restic restore", and name one to "diseq restore"`,

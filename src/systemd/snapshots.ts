@@ -80,18 +80,20 @@ export function isRootOf({ paths = [] }: Snapshot, path: string): boolean {
   return paths.some((each) => each.endsWith(path))
 }
 
-/** This node's last snapshot. A repository serves one node, because each could read the other's keys. Nodes that an
- *  earlier release has let share one go on using it.
+/** This node's snapshots, from the last to the first. A repository serves one node, because each could read the other's
+ *  keys. Nodes that an earlier release has let share one go on using it.
  *  @throws ServiceError if the repository is another node's, or if a copied backup.env has given two nodes one id. */
-export function lastSnapshotOf(source: BackupSource, all: readonly Snapshot[]): Snapshot | undefined {
-  const numbered = latestOf(all.filter((each) => nodeOf(each) === ownTagOf(source)))
-  const last = numbered ?? latestOf(all.filter((each) => tagValue(each, peerTag) === source.peerId))
-  const other = last ?? all.find((each) => isOfAnotherNode(each, source))
+export function snapshotsOf(source: BackupSource, all: readonly Snapshot[]): Snapshot[] {
+  const named = all.filter((each) => nodeOf(each) === ownTagOf(source))
+  const own = lastFirst(
+    named.length > 0 ? named : all.filter((each) => tagValue(each, peerTag) === source.peerId),
+  )
+  const other = own[0] ?? all.find((each) => isOfAnotherNode(each, source))
   if (other !== undefined && isOfAnotherNode(other, source))
     throw new ServiceError(
       `the repository belongs to a node with other keys, which made snapshot ${describeSnapshot(other)}; if this node's keys are right, give it its own with "diseq service install --restic-repository REPOSITORY"`,
     )
-  return last
+  return own
 }
 
 /** @param height the backup's last block.
@@ -259,7 +261,7 @@ export function describeSnapshot(snapshot: Snapshot): string {
 
 /** Snapshots without a node tag are superseded by a later one that has such a tag and the same peer id. */
 function latestOfEachNode(snapshots: readonly Snapshot[]): Snapshot[] {
-  const latest = [...Map.groupBy(snapshots, nodeOf).values()].flatMap((own) => latestOf(own) ?? [])
+  const latest = [...Map.groupBy(snapshots, nodeOf).values()].flatMap((own) => lastFirst(own).slice(0, 1))
   const isSuperseded = (old: Snapshot) =>
     snapshots.some(
       (each) => each.tags.includes(nodeOf(old)) && nodeOf(each) !== nodeOf(old) && timeOf(each) > timeOf(old),
@@ -267,8 +269,8 @@ function latestOfEachNode(snapshots: readonly Snapshot[]): Snapshot[] {
   return latest.filter((snapshot) => !isSuperseded(snapshot))
 }
 
-function latestOf(ofOneNode: readonly Snapshot[]): Snapshot | undefined {
-  return ofOneNode.toSorted((a, b) => numberOf(a) - numberOf(b) || timeOf(a) - timeOf(b)).at(-1)
+function lastFirst(ofOneNode: readonly Snapshot[]): Snapshot[] {
+  return ofOneNode.toSorted((a, b) => numberOf(a) - numberOf(b) || timeOf(a) - timeOf(b)).reverse()
 }
 
 /** The tag that `nodeOf` returns for this node's snapshots. */

@@ -26,7 +26,7 @@ interface RunOptions {
 export interface System {
   /** `/`, except in tests. */
   readonly root: string
-  /** @param variables replace this process's environment, except for PATH and HOME. */
+  /** @param variables replace this process's environment, except for HOME. Their PATH comes before its own. */
   run(command: readonly string[], variables?: Variables, options?: RunOptions): Promise<Outcome>
   /** The path of a program that `run` would start. */
   find(program: string): string | undefined
@@ -45,12 +45,15 @@ const [firstReportMs, laterReportMs] = [10_000, 60_000]
 
 export function systemOf(env: Variables, root = '/'): System {
   // `su` without a login leaves out the sbin directories, and `find -execdir` refuses relative ones.
-  const folders = () => [...(env.PATH ?? '').split(delimiter).filter(isAbsolute), ...systemdPath]
+  const folders = ({ PATH }: Variables) => [
+    ...new Set([PATH, env.PATH].flatMap((path = '') => path.split(delimiter).filter(isAbsolute))),
+    ...systemdPath,
+  ]
   return {
     root,
     run: (command, variables = env, options = {}) =>
-      run(command, { HOME: env.HOME, ...variables, PATH: folders().join(delimiter) }, options),
-    find: (program) => findIn(folders(), program),
+      run(command, { HOME: env.HOME, ...variables, PATH: folders(variables).join(delimiter) }, options),
+    find: (program) => findIn(folders(env), program),
   }
 }
 

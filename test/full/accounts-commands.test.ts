@@ -204,7 +204,7 @@ test('every command and every deployment has a row', async () => {
   const shipped = globSync(
     ['Dockerfile*', 'compose*', 'bootstrap/compose*', 'config/{docker,kubernetes,systemd}/*'],
     // These units start no node. The rows `backup` and `signer` have their commands.
-    { cwd: root, exclude: ['config/systemd/diseq-{backup,signer}.*'] },
+    { cwd: root, exclude: ['config/systemd/diseq-{backup,changes,clock,signer}.*'] },
   )
   assert.deepEqual(new Set(shipped), new Set(Object.values(deployments).flat()))
 })

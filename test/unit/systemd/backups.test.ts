@@ -29,6 +29,7 @@ import { startBackupIfDue } from '../../../src/systemd/backup-trigger.ts'
 import { Repository, repositoryIdOf } from '../../../src/systemd/restic.ts'
 import { runScheduledBackup } from '../../../src/systemd/scheduled-backup.ts'
 import { chooseSnapshot, snapshotToRestore } from '../../../src/systemd/snapshots.ts'
+import { systemOf } from '../../../src/systemd/system.ts'
 import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { FakeRestic } from '../../support/fake-restic.ts'
@@ -230,6 +231,13 @@ describe('a repository', () => {
     await repository.read(['snapshots'])
     await repository.write(['forget'])
     assert.deepEqual(hosts, ['validator-1', undefined, undefined])
+  })
+
+  it('is reached with the programs on the PATH of backup.env', async (t) => {
+    const tools = tempDir(t)
+    writeFileSync(join(tools, 'restic'), '#!/bin/sh\necho own\n', { mode: 0o755 })
+    const options = { system: systemOf(process.env), variables: { PATH: tools }, note: assert.fail }
+    assert.equal(await new Repository(options).read(['version']), 'own\n')
   })
 
   it('reports the error that precedes a stack trace', async () => {
@@ -503,7 +511,16 @@ describe('the backup job', () => {
     // The second run has a local copy without the file.
     for (const _ of [1, 2])
       await assert.rejects(run(), /config.yaml: missing, but the backup in snapshot \w+ has it/)
-    assert.equal(restic.snapshots.length, 1)
+    // Neither a failed download nor an empty snapshot lets the loss through.
+    const dropsConnection = (subcommand: string) => (subcommand === 'restore' ? 'Fatal: EOF' : undefined)
+    await assert.rejects(run(dropsConnection), /keys cannot be compared .*: Fatal: EOF/)
+    restic.add(['diseq', 'node=abc', `peer=${peerIdOfHome(home)}`, 'number=2'])
+    await assert.rejects(run(), /config.yaml: missing/)
+    let downloads = 0
+    const damagesLast = (subcommand: string) =>
+      subcommand === 'restore' && ++downloads === 1 ? 'Fatal: damaged' : undefined
+    await assert.rejects(run(damagesLast), /config.yaml: missing/)
+    assert.equal(restic.snapshots.length, 2)
     writeFileSync(config, '{}\n')
     await run()
   })
@@ -536,6 +553,10 @@ describe('the backup job', () => {
     assert.equal(await isStarted(), false)
     t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 16 * 60_000 })
     assert.equal(await isStarted(), true)
+    // Repeats would fill a damaged repository with snapshots.
+    await assert.rejects(run((subcommand) => (subcommand === 'check' ? 'Fatal: damaged' : undefined)))
+    t.mock.timers.tick(16 * 60_000)
+    assert.equal(await isStarted(), false)
   })
 
   it("refuses another node's repository", async (t) => {
@@ -634,8 +655,11 @@ describe('the backup job', () => {
     await assert.rejects(run(undefined, { BACKUP_DIR: settings }), /neither empty nor a backup/)
     const link = join(home, 'link')
     symlinkSync(settings, link)
-    lchownSync(link, 900, 900)
-    await assert.rejects(run(undefined, { BACKUP_DIR: link }), /the node's user has made this symlink/)
+    // In its own directory, the user can replace root's symlink too.
+    for (const uid of [0, 900]) {
+      lchownSync(link, uid, uid)
+      await assert.rejects(run(undefined, { BACKUP_DIR: link }), /the node's user can redirect this symlink/)
+    }
     assert.equal(statSync(settings).uid, 0)
     writeFileSync(join(settings, 'secret'), '{}', { mode: 0o600 })
     symlinkSync(join(settings, 'secret'), homePaths(home).forks)

@@ -44,6 +44,7 @@ function aServer(t: TestContext) {
     /** What systemd reports of the node's unit. */
     shown: 'Environment=DISEQ_LOG_FORMAT=json DISEQ_KEEP_GUARDS=on\n',
     dpkgEdits: '',
+    systemdVersion: '247.3-7+deb11u7\n',
     starts: 0,
     isBackingUp: true,
     repository: withBackups[1],
@@ -60,6 +61,7 @@ function aServer(t: TestContext) {
         'getent passwd diseq': `diseq:x:${uid}:${uid}`,
         'getent passwd prometheus': 'prometheus:x:901:901',
         'getent passwd': state.users,
+        'systemctl show --property=Version --value': state.systemdVersion,
         'dpkg --verify prometheus': state.dpkgEdits,
       }
       const answer = /^systemctl show .*Environment.* diseq.service$/.test(line) ? state.shown : answers[line]
@@ -437,7 +439,8 @@ test('it shares only an accounts file that root has chosen', {
 test('it closes the other settings before it opens their directory to the node', { skip }, async (t) => {
   const { home, layout, service } = aGivenHome(t)
   const accountsFile = join(layout.settings, 'accounts.yaml')
-  mkdirSync(layout.settings, { recursive: true, mode: 0o700 })
+  mkdirSync(layout.settings, { recursive: true })
+  chmodSync(layout.settings, 0o700)
   writeFileSync(accountsFile, 'accounts: {}\n')
   writeFileSync(join(home, 'config.yaml'), `accountsFile: ${accountsFile}\n`)
   for (const flags of [[], ['--no-node', ...withBackups]])
@@ -465,6 +468,26 @@ test('it refuses a home that its user cannot reach', { skip }, async (t) => {
   const { root, home, service } = aServer(t)
   chmodSync(root, 0o700)
   await assert.rejects(service('install', '--home', home), /cannot enter .* run "mv -T /)
+})
+
+test("backups are refused if the home's owner cannot reach the home or the accounts", { skip }, async (t) => {
+  const { root, home, service, layout } = aGivenHome(t)
+  const accountsFile = join(root, 'private/node/accounts.yaml')
+  for (const path of [join(accountsFile, '..'), layout.settings]) mkdirSync(path, { recursive: true })
+  chmodSync(join(root, 'private'), 0o700)
+  writeFileSync(accountsFile, 'accounts: {}\n')
+  writeFileSync(layout.nodeVariables, `DISEQ_ACCOUNTS_FILE=${accountsFile}\n`)
+  const install = () => service('install', '--home', home, '--no-node', ...withBackups)
+  await assert.rejects(install(), /cannot enter \S+private; move this file to /)
+  chmodSync(root, 0o700)
+  await assert.rejects(install(), /cannot enter .* run "mv -T /)
+})
+
+test('a systemd that would ignore the credential with the settings is refused', async (t) => {
+  const { home, service, state } = aServer(t)
+  state.systemdVersion = '245.4-4ubuntu3.24\n'
+  await assert.rejects(service('install', '--home', home), /needs systemd 247, but this server has 245/)
+  await service('install', '--home', home, '--no-node')
 })
 
 test('it shares no other file as the accounts file, and tightens only keys of the node', {
