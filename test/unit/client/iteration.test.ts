@@ -8,12 +8,14 @@ import { followRounds } from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { LiveNode } from '../../support/chains/live-node.ts'
+import { ReadingNode } from '../../support/chains/reading-node.ts'
 import { logChain } from '../../support/consuming.ts'
 
 const chain = await logChain()
 const { trust } = chain
 const working = { trust, nodes: ['http://a'], fetch: fetchOf({ 'http://a': new ChainNode(chain) }) }
 const live = { ...working, fetch: fetchOf({ 'http://a': new LiveNode(chain) }) }
+const indexed = { ...working, fetch: fetchOf({ 'http://a': await ReadingNode.of(chain) }) }
 const denying = { ...working, fetch: async () => new Response('', { status: 403 }), onFailure() {} }
 
 test('after an error, an iterator throws it again instead of ending', async () => {
@@ -43,6 +45,31 @@ test('a next() while another is pending ends the iterator with an error, and the
   await assert.rejects(items.next(), /keep that promise/)
 })
 
+test('an item that arrives after its race has ended is never skipped, unless the program has kept its promise', async () => {
+  const read = () => consume({ ...working, namespace: 'log', to: 7 })
+  const [first, second] = await Array.fromAsync(read())
+  const afterLostRace = async () => {
+    const items = read()
+    const lost = items.next()
+    assert.equal(await Promise.race([lost, 'timeout']), 'timeout')
+    await new Promise<void>((resolve) => lost.then(() => resolve()))
+    return { items, lost }
+  }
+  await assert.rejects((await afterLostRace()).items.next(), /^TypeError: .*keep that promise/)
+  const { items, lost } = await afterLostRace()
+  assert.deepEqual([(await lost).value, (await items.next()).value], [first, second])
+  // An item that the program gets and ignores is not lost.
+  for (const take of [
+    (item) => item,
+    (item) => Promise.race([item, new Promise(() => undefined)]),
+    async (item) => item,
+  ]) {
+    const items = read()
+    await take(items.next())
+    assert.deepEqual((await items.next()).value, second)
+  }
+})
+
 test('a signal makes a range throw unless all of it has been yielded, and ends an endless reader quietly', async () => {
   const log = { ...working, namespace: 'log' }
   const connection = await connect(working)
@@ -50,11 +77,12 @@ test('a signal makes a range throw unless all of it has been yielded, and ends a
     latest: (signal) => consume({ ...log, to: 'latest', signal }),
     since: (signal) => consume({ ...log, since: '2001-10-01', to: 7, signal }),
     connection: (signal) => connection.consume({ namespace: 'log', to: 7, signal }),
-    read: (signal) => new Client(live).read('log', { limit: 2, signal }),
+    read: (signal) => new Client(indexed).read('log', { limit: 2, signal }),
     stream: (signal) => new Client(live).stream({ from: 1, to: 7, signal }),
   }
   for (const [name, read] of Object.entries(ranges)) {
     const { length } = await Array.fromAsync(read(new AbortController().signal))
+    assert.ok(length > 1, name)
     await assert.rejects(Array.fromAsync(read(AbortSignal.abort())), { code: 'aborted' }, name)
     for (let stopAt = 1; stopAt <= length; stopAt++) {
       const stop = new AbortController()
