@@ -1,7 +1,7 @@
 // Whether a waiting reader has a node that would give it the next block. Without one, no news does not mean no blocks.
 import { ClientError } from '../core/errors.ts'
 import type { OneNode } from '../core/options.ts'
-import { catchingUp, reportOf } from '../reading/latest.ts'
+import { isReady, reportOf } from '../reading/latest.ts'
 
 /** A frozen node stops counting after this time, long before its request times out. */
 const overdueMs = 5_000
@@ -54,8 +54,7 @@ export class Contact {
   async #isCurrent(context: OneNode): Promise<boolean> {
     try {
       const report = await reportOf(context)
-      const isReady = report.status.isReady !== false && catchingUp([report]) === undefined
-      return report.height >= this.#height() && isReady
+      return report.height >= this.#height() && isReady(report)
     } catch (error) {
       // A proxy may serve only proofs, and a node that has just gone down fails the next request.
       if (error instanceof ClientError) return !context.endpoints.of(context.node).wasNotReady

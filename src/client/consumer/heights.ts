@@ -8,8 +8,8 @@ import type { Survey } from '../core/survey.ts'
 import { headersPath } from '../json/paths.ts'
 import {
   type CatchUp,
-  catchingUp,
   highestOf,
+  isCatchingUp,
   type KnownBlock,
   type Latest,
   latestOf,
@@ -52,7 +52,7 @@ export function provenLatest(
     const claims = await survey(context)
     // No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
     // The lowest claim counts, because the call then waits for a later block, and a faulty node must not raise that.
-    if (claims.answers.every((claim) => catchingUp([claim]) !== undefined))
+    if (claims.answers.every(isCatchingUp))
       return { ...claims, answers: claims.answers.toSorted((a, b) => a.height - b.height).slice(0, 1) }
     const { answers, errors } = await provenReports(context, anchor, claims.answers)
     return { answers, errors: [...claims.errors, ...errors] }

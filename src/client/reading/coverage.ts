@@ -4,7 +4,7 @@ import { isDenied, worstOf } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { requireValid } from '../core/requests.ts'
-import { CatchUp, hasReadyAt, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
+import { CatchUp, lacking, type Report, Shortfall, survey, unlessOverruled, untilCaughtUp } from './latest.ts'
 
 /** The two ends of a range of blocks. */
 export type End = 'oldest' | 'newest'
@@ -140,23 +140,22 @@ export class Coverage {
     if (height >= last) return undefined
     const reports = await this.#readable()
     const reported = this.#catchUp.shortfallOf(reports)
-    const own = `it has blocks up to ${height}`
     // A single node's report may be a block newer than its answer, and both are from after the start of the read.
     const isSingle = !this.#balanced.has(node)
     const known = Math.max(
       this.#seen.height,
       ...reports.map((each) => (isSingle && each.node === node ? 0 : each.height)),
     )
-    if (height < known)
-      return new Shortfall(node, `is behind: ${own}, but block ${known} is final`, 'certain')
+    const behind =
+      lacking({ node, height }, { height: known }) ??
+      reported ??
+      (height <= this.#catchingUpAt ? unlessOverruled(node, this.#catchingUpAt, reports) : undefined)
     const isUnbounded =
       last >= Number.MAX_SAFE_INTEGER ||
       reports.some((each) => each.status.isReady && last > each.height + lagMaxBlocks)
-    const problem = `is behind, or block ${last} is not final yet: ${own}`
-    if (reported !== undefined) return reported
-    if (height <= this.#catchingUpAt && !hasReadyAt(reports, this.#catchingUpAt))
-      return new Shortfall(node, `is behind: ${own}, but a node knows of later ones`, 'certain')
-    return isUnbounded ? undefined : new Shortfall(node, problem, 'uncertain')
+    if (behind !== undefined || isUnbounded) return behind
+    const problem = `is behind, or block ${last} is not final yet: it has blocks up to ${height}`
+    return new Shortfall(node, problem, 'uncertain')
   }
 
   /** The reports of the nodes that the client may read from. */

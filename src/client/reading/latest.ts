@@ -1,10 +1,12 @@
 // The one definition of "the latest block" (protocol N7): the highest that any of a client's nodes has. A node cannot
-// always tell that it is behind, so no single one is asked.
+// always tell that it is behind, so no single one is asked. Every reader decides here whether a node is behind, by two rules:
+// it says so (`CatchUp`), or it lacks a block that is known to be final (`lacking`).
 import { tolerate } from '../core/attempts.ts'
 import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
 import { bodyOf, problemDetail, type Reply } from '../core/exchange.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
+import { unlessFrozen } from '../core/probes.ts'
 import { mostInformativeReply, requestJson } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
 import { sleep } from '../core/signals.ts'
@@ -16,7 +18,7 @@ export interface Report {
   readonly node: string
   readonly firstHeight: number
   readonly height: number
-  readonly status: NodeStatus
+  readonly status: NodeStatus & { readonly isBehind?: boolean }
 }
 
 /** @throws ClientError */
@@ -45,48 +47,52 @@ export class Shortfall extends ClientError {
   }
 }
 
-/** Defined if one of the nodes that are furthest ahead knows of blocks that it lacks, and none of them is ready. A node that
- *  merely reaches no validator does not count, because the chain may be halted, and must remain readable then. */
-export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
-  return new CatchUp().shortfallOf(reports)
+/** Whether the node says that it knows of blocks that it lacks. One that merely reaches no validator does not count, because
+ *  the chain may be halted, and must remain readable then. */
+export function isCatchingUp({ status }: Report): boolean {
+  return status.reasonCode === 'catching-up' || status.isBehind === true
 }
 
-/** One call's wait for nodes that are catching up. A node that stops or restarts no longer says that it is behind, so once
- *  the wait has begun, only a ready node with at least that node's blocks ends it. */
+/** Whether the node is neither behind nor cut off, by its own word. */
+export function isReady(report: Report): boolean {
+  return report.status.isReady !== false && !isCatchingUp(report)
+}
+
+/** One call's wait for nodes that are catching up. It begins if one of the nodes that are furthest ahead is, and none of
+ *  them is ready. A node that stops or restarts no longer says that it is behind, so only a ready node with at least that
+ *  node's blocks ends the wait. */
 export class CatchUp {
   #awaited: Report | undefined
 
   /** Defined while the call must wait. @param reports the nodes' newest. */
   shortfallOf(reports: readonly Report[]): Shortfall | undefined {
-    const behind = highestCatchingUp(reports)
-    const awaitedHeight = this.#awaited?.height ?? 0
-    if (behind !== undefined && behind.height >= awaitedHeight) this.#awaited = behind
-    else if (reports.some(({ height, status }) => height >= awaitedHeight && isReady(status)))
-      this.#awaited = undefined
+    const highest = Math.max(this.#awaited?.height ?? 0, ...reports.map(({ height }) => height))
+    const behind = reports.find((report) => report.height === highest && isCatchingUp(report))
+    this.#awaited = behind ?? this.#awaited
     if (this.#awaited === undefined) return undefined
     const { node, height, status } = this.#awaited
+    if (reports.some((report) => report.height >= height && isReady(report))) {
+      this.#awaited = undefined
+      return undefined
+    }
     const problem = `is behind: it has blocks up to ${height}, and is not ready (${status.reason})`
     return new Shortfall(node, problem, 'certain')
   }
 }
 
-function highestCatchingUp(reports: readonly Report[]): Report | undefined {
-  const height = Math.max(...reports.map((report) => report.height))
-  if (hasReadyAt(reports, height)) return undefined
-  return reports.find((report) => report.height === height && isCatchingUp(report.status))
-}
-
-function isCatchingUp({ reasonCode, isBehind }: NodeStatus & { readonly isBehind?: boolean }): boolean {
-  return reasonCode === 'catching-up' || isBehind === true
-}
-
-function isReady(status: NodeStatus): boolean {
-  return status.isReady !== false && !isCatchingUp(status)
-}
-
-/** Only a ready node at the same height overrules a node that says that it is catching up. */
-export function hasReadyAt(reports: readonly Report[], height: number): boolean {
-  return reports.some((report) => report.height === height && isReady(report.status))
+/** For a node's answer from up to `height`, where some node has said that it is catching up. Only a ready node at the same
+ *  height overrules that. */
+export function unlessOverruled(
+  node: string,
+  height: number,
+  reports: readonly Report[],
+): Shortfall | undefined {
+  if (reports.some((report) => report.height === height && isReady(report))) return undefined
+  return new Shortfall(
+    node,
+    `is behind: it has blocks up to ${height}, but a node knows of later ones`,
+    'certain',
+  )
 }
 
 /** A node can be a few blocks behind without knowing it. */
@@ -106,7 +112,7 @@ export function untilCaughtUp<T>(context: CallContext, read: () => Promise<T>): 
 
 /** Repeats a lookup while its result is negative, no node that says so is ready, and one has said that it is behind
  *  (protocol CL7). That statement holds for the whole call, because the node may stop, or restart and forget it. As in
- *  `catchingUp`, a node that merely reaches no validator may answer otherwise.
+ *  `CatchUp`, a node that merely reaches no validator may answer otherwise.
  *  @param lookUp passes the nodes' negative responses to `requireCaughtUp` before it concludes that the chain lacks something.
  *  @throws ClientError `busy` after `catchUpTimeoutMs`. */
 export function lookUpInChain<T>(
@@ -131,15 +137,24 @@ export function lookUpInChain<T>(
 /** A block that the caller knows to be final. */
 export interface KnownBlock {
   readonly height: number
-  /** Where it knows that from, such as "the cursor". */
-  readonly source: string
+  /** Where it knows that from, such as "the cursor". Absent if a node has shown the block in this call. */
+  readonly source?: string
 }
 
-/** Defined if a node lacks a known block. */
-export function lacking({ node, height }: Report, known: KnownBlock | undefined): Shortfall | undefined {
+/** Defined if a node lacks a known block. One from an earlier call may have been rolled back, so it is uncertain. */
+export function lacking(
+  { node, height }: Pick<Report, 'node' | 'height'>,
+  known: KnownBlock | undefined,
+): Shortfall | undefined {
   if (known === undefined || height >= known.height) return undefined
-  const problem = `is behind ${known.source}: it has blocks up to ${height}, but ${known.source} is at block ${known.height}`
-  return new Shortfall(node, problem, 'uncertain')
+  const [own, { source }] = [`it has blocks up to ${height}`, known]
+  return source === undefined
+    ? new Shortfall(node, `is behind: ${own}, but block ${known.height} is final`, 'certain')
+    : new Shortfall(
+        node,
+        `is behind ${source}: ${own}, but ${source} is at block ${known.height}`,
+        'uncertain',
+      )
 }
 
 export interface Latest extends Report {
@@ -181,6 +196,22 @@ export function latestOf(
     if (shortfall !== undefined) throw shortfall
     return latest
   })
+}
+
+const statusTimeoutMs = 5_000
+
+/** Another node that has the block at `height`, if one responds. */
+export async function otherWithBlock(
+  context: CallContext,
+  node: string,
+  height: number,
+): Promise<string | undefined> {
+  const quick = { ...context, busyTimeoutMs: 0, timeoutMs: statusTimeoutMs }
+  const others = context.endpoints.readOrder(context.nodes).filter((other) => other !== node)
+  const reports = await Promise.all(
+    others.map((other) => tolerate(quick, () => unlessFrozen(quick, other, reportOf))),
+  )
+  return reports.find((report) => !(report instanceof ClientError) && report.height >= height)?.node
 }
 
 /** Resolves to true once the node is still below a block that another had a second earlier. Resolves to false if it

@@ -1,7 +1,7 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from '../../codec/index.ts'
 import type { LogMessage, LogPage, MessageJson, NamespaceList } from '../../types/index.ts'
-import { cancelled } from '../core/errors.ts'
+import { ClientError, cancelled, isPruned } from '../core/errors.ts'
 import { nameOf } from '../core/names.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
@@ -36,6 +36,9 @@ export interface NamespaceQuery {
   readonly limit?: number | undefined
 }
 
+/** A page, and the run of the node that served it, if its response names that. */
+type Page = LogPage & { readonly run: string | undefined }
+
 type PageJson = Omit<LogPage, 'messages'> & {
   readonly messages: readonly MessageJson<LogMessage>[]
 }
@@ -49,10 +52,16 @@ const optionNames: OptionNames<ReadOptions & Cancellable> = {
   signal: true,
 }
 
-export function readPage(context: CallContext, namespace: string, options: ReadOptions): Promise<LogPage> {
+export async function readPage(
+  context: CallContext,
+  namespace: string,
+  options: ReadOptions,
+): Promise<LogPage> {
   const name = nameOf(namespace)
   requireOptions('readPage', options)
-  return new Coverage(context).first((node) => askPage(node, name, options), boundsOf(options))
+  const ask = (node: OneNode) => askPage(node, name, options)
+  const { run: _, ...page } = await new Coverage(context).first(ask, boundsOf(options))
+  return page
 }
 
 export async function* readLog(
@@ -67,16 +76,56 @@ export async function* readLog(
   const requireNotAborted = () => {
     if (signal?.aborted) throw cancelled(context.nodes[0] ?? '', signal)
   }
-  let page: LogPage | undefined
+  let page: Page | undefined
+  let last: LogMessage | undefined
   while (page?.isEnd !== true) {
     requireNotAborted()
-    const query: ReadOptions = { ...options, from: page?.next ?? options.from, limit }
-    page = await coverage.first((node) => askPage(node, name, query), boundsOf(query))
+    const previous = page
+    const query: ReadOptions = { ...options, from: previous?.next ?? options.from, limit }
+    page = await coverage.first(async (node) => {
+      const candidate = await askPage(node, name, query)
+      // A rollback restarts a node, so pages from one run of it are of one history.
+      const { run } = candidate.answer
+      const isOtherRun = run === undefined || run !== previous?.run
+      if (previous?.next && isOtherRun && candidate.height >= (last?.height ?? 0))
+        await requireSameHistory(node, name, options, { last, next: previous.next })
+      return candidate
+    }, boundsOf(query))
+    last = page.messages.at(-1) ?? last
     for (const message of page.messages) {
       requireNotAborted()
       yield message
     }
   }
+}
+
+/** Checks that a node has the last message that was read, in a block of the same time, and none between it and `next`. A node
+ *  that lacks those blocks cannot contradict them. @throws ClientError `other-chain` */
+async function requireSameHistory(
+  context: OneNode,
+  namespace: string,
+  options: ReadOptions,
+  { last, next }: { readonly last: LogMessage | undefined; readonly next: string },
+): Promise<void> {
+  const from = last === undefined ? options.from : `${last.height}/${last.index}`
+  const found = await askPage(context, namespace, { ...options, from, limit: 2 }).catch((error: unknown) =>
+    isPruned(Object(error)) ? undefined : Promise.reject(error),
+  )
+  if (found === undefined || found.height < (last?.height ?? 0)) return
+  const [first, second] = found.answer.messages
+  const hasLast =
+    last === undefined ||
+    (['height', 'index', 'id', 'time'] as const).every((name) => first?.[name] === last[name])
+  const following = last === undefined ? first : second
+  const { height = 0, index } = positionOf(next)
+  const isSkipped =
+    options.order !== 'desc' &&
+    following !== undefined &&
+    (following.height - height || following.index - index) < 0
+  if (hasLast && !isSkipped) return
+  const { node } = context
+  const sentence = `${node} has another history, as after a rollback: its messages are not those that have been read`
+  throw new ClientError('other-chain', sentence, { node })
 }
 
 /** @throws TypeError, RangeError */
@@ -108,7 +157,7 @@ async function askPage(
   context: OneNode,
   namespace: string,
   { from, since, to, order, limit }: ReadOptions,
-): Promise<Candidate<LogPage>> {
+): Promise<Candidate<Page>> {
   const query = {
     namespace,
     from: from === 'oldest' ? undefined : (from ?? (order !== 'desc' && since === undefined ? 1 : undefined)),
@@ -120,7 +169,12 @@ async function askPage(
   const reply = await requestJson(context, { path: pathOf('/v1/namespace-messages', query) })
   const json = bodyOf<PageJson>(reply, 'isEnd')
   const messages = json.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
-  const answer = { ...json, messages, genesisHash: reply.genesisHash }
+  const answer = {
+    ...json,
+    messages,
+    genesisHash: reply.genesisHash,
+    run: reply.nodeId && `${reply.node} ${reply.nodeId}`,
+  }
   const { firstHeight, height, isEnd } = answer
   // A node refuses a start or a time that it has pruned, so only an open end needs a check.
   const isFromOldest = (order === 'desc' ? query.to : query.from) === undefined && since === undefined

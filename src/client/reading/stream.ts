@@ -1,20 +1,17 @@
 // Streams a network's final blocks, with failover between nodes. Every block is delivered exactly once and in order, even if
 // individual nodes or their proxies fail.
 import type { Hash } from '../../types/index.ts'
-import { tolerate, workAround } from '../core/attempts.ts'
+import { workAround } from '../core/attempts.ts'
 import { Endpoints } from '../core/endpoints.ts'
 import { ClientError, cancelled, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
 import { type CallContext, forNode } from '../core/options.ts'
-import { unlessFrozen } from '../core/probes.ts'
-import { requestJson } from '../core/requests.ts'
 import { withSignal, isTransient, pause, retry } from '../core/retries.ts'
-import type { FollowedBlock, NodeStatus } from '../json/replies.ts'
-import { latestOf, Shortfall } from './latest.ts'
+import type { FollowedBlock } from '../json/replies.ts'
+import { latestOf, otherWithBlock, Shortfall } from './latest.ts'
 import { blockIdAt, formatStreamCursor, type NamedBlock } from './stream-cursor.ts'
 import { readUpdates, type StreamUpdate, unreadableEvent } from './node-stream.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 
-const askTimeoutMs = 5_000
 const retryDefaultMs = 1_000
 const retryMaxMs = 30_000
 
@@ -234,12 +231,9 @@ class Follower {
   /** Prefers another node if one has the next block. A node that is partitioned from the validators keeps responding and
    *  sending heartbeats indefinitely. */
   async #findAhead(node: string): Promise<boolean> {
-    const context = { ...this.#context, busyTimeoutMs: 0 }
-    const others = context.endpoints.readOrder(context.nodes).filter((other) => other !== node)
-    const answers = await Promise.all(others.map((other) => hasBlock(context, other, this.#next)))
-    const ahead = others[answers.indexOf(true)]
+    const ahead = await otherWithBlock(this.#context, node, this.#next ?? Infinity)
     if (ahead === undefined) return false
-    context.endpoints.prefer(ahead)
+    this.#context.endpoints.prefer(ahead)
     this.round.clear()
     return true
   }
@@ -251,12 +245,4 @@ function wantedOf(block: FollowedBlock, { start, since = 0, names }: StreamRange
   if (block.height !== start?.height || start.index === 0) return block
   const messages = block.messages.filter(({ index }) => index >= start.index)
   return messages.length > 0 || names === undefined ? { ...block, messages } : undefined
-}
-
-async function hasBlock(context: CallContext, node: string, height: number | undefined): Promise<boolean> {
-  if (height === undefined) return false
-  const reply = await tolerate(context, () =>
-    unlessFrozen(context, node, (own) => requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs })),
-  )
-  return !(reply instanceof ClientError) && (reply.body as NodeStatus).finalHeight >= height
 }

@@ -56,8 +56,18 @@ export default [
   },
   {
     name: 'read-ends-at-lagging-node',
-    patch: { file: 'client/reading/coverage.ts', from: 'if (height < known)', to: 'if (false)' },
+    patch: { file: 'client/reading/coverage.ts', from: '{ height: known }', to: '{ height: 0 }' },
     killedBy: 'a read goes to the node that has the newest and the oldest blocks',
+  },
+  {
+    name: 'aborted-stream-looks-whole',
+    patch: { file: 'client/reading/stream.ts', from: 'if (follower.isCutShort)', to: 'if (false)' },
+    killedBy: 'a bounded read that returns has yielded exactly the messages of its range',
+  },
+  {
+    name: 'read-continues-after-rollback',
+    patch: { file: 'client/reading/namespace-log.ts', from: 'hasLast && !isSkipped', to: 'true' },
+    killedBy: 'a bounded read across a rollback',
   },
   {
     name: 'read-starts-at-pruned-node',
@@ -66,7 +76,7 @@ export default [
   },
   {
     name: 'read-ends-at-syncing-node',
-    patch: { file: 'client/reading/latest.ts', from: ' && isCatchingUp(report.status)', to: ' && false' },
+    patch: { file: 'client/reading/latest.ts', from: ' && isCatchingUp(report)', to: ' && false' },
     killedBy: 'a cut-off node does not overrule one that is catching up',
   },
   {

@@ -14,7 +14,7 @@ export default [
   },
   {
     name: 'stale-node-confirms-list',
-    patch: { file: 'client/reading/attesting.ts', from: 'status.isReady !== false', to: 'true' },
+    patch: { file: 'client/reading/latest.ts', from: 'report.status.isReady !== false', to: 'true' },
     killedBy: 'a node that is not ready confirms no list',
   },
   {

@@ -29,7 +29,7 @@ export default [
   },
   {
     name: 'cut-off-replica-looks-current',
-    patch: { file: 'client/consumer/contact.ts', from: 'report.status.isReady !== false && ', to: '' },
+    patch: { file: 'client/consumer/contact.ts', from: ' && isReady(report)', to: '' },
     killedBy: 'a node that is cut off leaves the lag unknown',
   },
   {

@@ -7,6 +7,7 @@ import { Client, ClientError } from '../../../src/client/index.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
 import { fetchOf } from '../../support/chain-node.ts'
 import { ReadingNode } from '../../support/chains/reading-node.ts'
+import { isLong } from '../../support/extent.ts'
 import { testSeed } from '../../support/seed.ts'
 import { chainOf } from '../../support/proven-chain.ts'
 
@@ -62,7 +63,7 @@ const readers: Record<string, (options, range) => AsyncIterable<{ height: number
 
 test('under any faults, a bounded read that returns has yielded exactly the messages of its range', async () => {
   const outcomes = new Set<string>()
-  for (let run = 0; run < 80; run++) {
+  for (let run = 0; run < (isLong ? 2_000 : 80); run++) {
     const random = Random.stream(testSeed, `bounded read ${run}`)
     const [name, read] = Object.entries(readers)[run % 4]
     const from = random.chance(0.3) ? undefined : random.between(1, 5)
@@ -105,6 +106,47 @@ test('under any faults, a bounded read that returns has yielded exactly the mess
     }
   }
   assert.equal(outcomes.size, 8, [...outcomes].join())
+})
+
+test('a bounded read across a rollback yields one of the two histories, or throws', async () => {
+  const idsAt = (name: string) =>
+    Array.fromAsync(
+      new Client({ nodes: [`http://${name}`], fetch }).read('log'),
+      ({ height, index }) => `${height}/${index}`,
+    )
+  const histories = [String(await idsAt('whole')), String(await idsAt('restored'))]
+  const singly = async function* (options, range) {
+    for await (const message of new Client(options).read('log', { ...range, limit: 1 })) yield [message]
+  }
+  for (const [name, read] of Object.entries({ singly, stream: readers.stream })) {
+    const outcomes = new Set<string>()
+    for (let rollbackAt = 1; rollbackAt <= 6; rollbackAt++) {
+      const seen: string[] = []
+      const restarting: typeof fetch = async (url, init) => {
+        const own = seen.length < rollbackAt ? 'whole' : 'restored'
+        // The first stream ends after block 7, as at a restart.
+        const path = own === 'whole' && name === 'stream' ? String(url).replace('to=8', 'to=7') : String(url)
+        const response = await fetch(
+          path.replace('//node', `//${own}`).replace('from=8&to=7', 'from=8&to=8'),
+          init,
+        )
+        response.headers.set('diseq-node', own)
+        return response
+      }
+      try {
+        for await (const messages of read(
+          { ...instant(), nodes: ['http://node'], fetch: restarting },
+          { to: 8 },
+        ))
+          seen.push(...messages.map(({ height, index }) => `${height}/${index}`))
+        assert.ok(histories.includes(String(seen)), `${name} after ${rollbackAt}: ${seen}`)
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error
+        outcomes.add(error.code)
+      }
+    }
+    assert.ok(outcomes.size > 0, name)
+  }
 })
 
 test("the latest block is never below a connection's own final write", async () => {
