@@ -56,7 +56,9 @@ const inbox = { abi: orderedInbox.abi, address: values.inbox ?? (await deploy())
 const chain = { abi: lightClient.abi, address: await read(inbox, 'chain') }
 if ((await read(inbox, 'namespaceHash')) !== keccak256(toHex(namespace)))
   fail(`The inbox is not for the namespace "${namespace}": check --namespace.`)
-if ((await read(chain, 'genesisHash')) !== `0x${genesisHash}`) fail('The inbox is for another chain: check --node.')
+// The contract names the genesis file, so a node's copy of it can be verified.
+const { value: trust } = trustGenesis(await new Client({ nodes }).genesis())
+if ((await read(chain, 'genesisHash')) !== `0x${trust?.genesis.hash}`) fail('The inbox is for another chain: check --node.')
 
 /** Ranges that start at or before this block are worth a transaction, even if they are empty. */
 let wantedHeight = lastHeight - Number(await read(inbox, 'doneHeight')) > allowedLag ? lastHeight : 0
@@ -69,7 +71,7 @@ console.log(`messages in the inbox: ${await read(inbox, 'messageCount')}`)
 // What to send
 
 async function nextChange(list) {
-  const { calls, isComplete, staleReason } = await attesterChanges({ nodes, after: list })
+  const { calls, isComplete, staleReason } = await attesterChanges({ nodes, trust, after: list })
   const [call] = calls
   if (call !== undefined)
     return { to: chain.address, data: toHex(call.data), report: `relayed the validator set of height ${call.height}` }

@@ -26,14 +26,16 @@ export async function trustOfNode(client: Client, genesisHash?: Hash): Promise<S
   return senderTrustOf(genesisHash ?? (await client.status()).genesisHash)
 }
 
-/** Verifies the senders of one block's messages. Queries the node's genesis hash only if a message claims a sender. */
+/** Verifies the senders of one block's messages. Without `genesisHash`, it queries the node's, but only if a message claims
+ *  a sender. */
 export async function sendersOf(
   client: Client,
   messages: readonly Message[],
   height: number,
+  genesisHash: Hash | undefined,
 ): Promise<SenderVerdict[]> {
   if (messages.every(({ data }) => decodeEnvelope(data) === undefined)) return []
-  const trust = await trustOfNode(client)
+  const trust = await trustOfNode(client, genesisHash)
   return messages.map((message) => verifySignedMessage({ trust, message, height }))
 }
 

@@ -19,6 +19,9 @@ export interface TrustRoots {
   /** The trust for a read that starts at a height, or at the latest block. A node that has joined from a checkpoint may be
    *  unable to prove earlier validator sets, so the home's checkpoint counts for the blocks after its own. */
   at(height?: number, time?: number): Trust
+  /** The trust for a proof that starts and ends at one block. The checkpoint also counts for the earlier blocks of its
+   *  validator set. */
+  ofBlock(height?: number): Trust
 }
 
 export function genesisOption(): Option {
@@ -42,12 +45,11 @@ function rootsOf(genesisFile: string, checkpointFile: string | undefined): Trust
   const first = readTrust(genesisFile)
   const later = checkpointFile === undefined ? first : readCheckpointTrust(genesisFile, checkpointFile)
   const { height: ownHeight = 0, time: ownTime = 0 } = later.checkpoint ?? {}
+  const choose = (isLater: boolean): Trust => ({ ...(isLater ? later : first), ...nativeCrypto })
   return {
     genesisFile,
-    at: (height = Infinity, time = 0) => ({
-      ...(height > ownHeight || time > ownTime ? later : first),
-      ...nativeCrypto,
-    }),
+    at: (height = Infinity, time = 0) => choose(height > ownHeight || time > ownTime),
+    ofBlock: (height = Infinity) => choose(height >= (later.sets[0]?.from ?? 1)),
   }
 }
 

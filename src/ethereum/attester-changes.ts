@@ -3,6 +3,7 @@
 import { type Cancellable, type ClientOptions, fromBase64 } from '../client/index.ts'
 import { contentOfList, decodeAttesters, powerOfAttesters } from '../codec/index.ts'
 import { type BytesLike, type Height, toHeight } from './arguments.ts'
+import { provenSets } from './attester-list.ts'
 import { encodeCall } from './calldata.ts'
 import { fewestOf, givenList, joinSignatures, keptLists, type List, listedOf, sentValue } from './replies.ts'
 
@@ -16,7 +17,8 @@ export interface AttesterChanges {
   }[]
   /** Whether these calls reach the latest validator set. Otherwise they go as far as the nodes can prove. */
   readonly isComplete: boolean
-  /** Present if no node is current, so that the latest validator set is unknown. It says why. */
+  /** Present if the latest list is unknown: no node is current, or with `trust`, the nodes prove a later validator set. It
+   *  says why. */
   readonly staleReason?: string
 }
 
@@ -43,7 +45,12 @@ export async function attesterChanges({
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
   let furthest = start
   for (const [trusted, calls] of ways) {
-    if (aim !== undefined && isThere(trusted, aim, kept)) return { calls, isComplete: true }
+    if (aim !== undefined && isThere(trusted, aim, kept)) {
+      const staleReason = await laterSetAfter(trusted.height, options, { signal })
+      return staleReason === undefined
+        ? { calls, isComplete: true }
+        : { calls, isComplete: false, staleReason }
+    }
     if (trusted.height > furthest.height) furthest = trusted
     for (const next of [...kept].reverse()) {
       if (next.height <= trusted.height || ways.has(next)) continue
@@ -58,6 +65,24 @@ export async function attesterChanges({
     }
   }
   return { calls: ways.get(furthest) ?? [], ...incomplete }
+}
+
+/** A node can hide the lists of later validators, but not the changes that any node proves. Undefined if there is none after
+ *  the list of block `height`, or if the caller has no genesis file. */
+async function laterSetAfter(
+  height: number,
+  { trust, ...options }: ClientOptions,
+  call: Cancellable,
+): Promise<string | undefined> {
+  if (trust === undefined) return undefined
+  const { sets } = await provenSets(trust, options, call)
+  // The list of a block has the validators of the second block after it.
+  const own = sets.findLastIndex(({ from }) => from <= height + 2)
+  const changed = sets.find(({ powers }, at) => at > own && String(powers) !== String(sets[own]?.powers))
+  return (
+    changed &&
+    `the validators changed at block ${changed.from}, but the latest list that was offered is of block ${height}`
+  )
 }
 
 /** Whether a contract that trusts `trusted` is up to date. Matching `aim` is not enough, because the validator set may

@@ -107,7 +107,8 @@ export async function attesterList({
   }
 }
 
-async function provenSets(trust: Trust, options: ClientOptions, call: Cancellable) {
+/** The validator sets and the latest block that the nodes prove. @throws ClientError */
+export async function provenSets(trust: Trust, options: ClientOptions, call: Cancellable) {
   const client = new Client(options)
   const verified = new VerifiedClient({ ...options, trust })
   const { reports } = highestOf(await survey(withSignal(callContextOf(options), call)))

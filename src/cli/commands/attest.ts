@@ -16,13 +16,13 @@ import { addHomeOfNode } from '../home-node.ts'
 import { MaybeLagging, retryWhileLagging } from '../lagging-node.ts'
 import { requireName } from '../namespaces.ts'
 import { absenceHint, atOnce, bestNodeOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
-import { trustRootsOf } from '../trust-roots.ts'
+import { type TrustRoots, trustRootsOf } from '../trust-roots.ts'
 import { printChanges, printCheck, printList } from './attest/lists.ts'
 import type { AttestOptions } from './attest/output.ts'
 import { creationOf, print, requireThreshold } from './attest/output.ts'
 import { whyNotFinal } from './proof.ts'
 
-type Given = Omit<AttestOptions, 'node'> & NodesOption
+type Given = Omit<AttestOptions, 'node'> & NodesOption & { readonly roots: TrustRoots | undefined }
 
 const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
@@ -85,8 +85,9 @@ export function addAttestCommand(program: Command, context: Context): void {
       addressOf,
     )
     .action((id: string | undefined, options: Omit<Given, 'terminal'>) => {
-      const genesis = trustRootsOf(options, context.terminal)?.genesisFile
-      return attest(id, { ...options, ...(genesis !== undefined && { genesis }), terminal: context.terminal })
+      const { terminal } = context
+      const roots = trustRootsOf(options, terminal)
+      return attest(id, { ...options, ...(roots && { genesis: roots.genesisFile }), roots, terminal })
     })
 }
 
@@ -110,7 +111,7 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
     throw new UsageError('--after with several nodes requires --genesis, to verify what they report')
   const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
-  if (after !== undefined) return printChanges(after, options, nodesOf(given))
+  if (after !== undefined) return printChanges(after, options, { nodes: nodesOf(given), roots: given.roots })
   return retryWhileLagging(options.node, options.terminal, async () => {
     if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
     if (record !== undefined) return printRecord(record, options)

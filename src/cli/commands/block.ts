@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { type BlockReply, Client, toBase64, VerifiedClient } from '../../client/index.ts'
 import { provenBlock } from '../../client/consumer/whole-blocks.ts'
+import { provenCommitments, provenFinality, provenSignature } from '../../client/verifying/block-details.ts'
 import { genesisBlock } from '../../proofs/index.ts'
 import { type CommonOptions, type Context, heightArgument, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
@@ -29,12 +30,13 @@ async function printBlock(height: number | 'latest', options: Options, { termina
     height === 'latest' ? (await findLatest(httpOf(given, undefined, genesisHash), terminal)).nodes : given
   const client = new Client({ nodes, genesisHash })
   const sent = await client.block(height)
-  const block = sent && roots ? await verified(sent, height, roots, nodes) : sent
+  const block =
+    sent && roots ? await verified(sent, height, { roots, nodes, isDetailed: options.json === true }) : sent
   if (block === undefined) {
     const sentence = `block ${height}: ${nodes.join(', ')} has no final block at this height yet`
     throw new Failure(`${sentence}${await absenceHint(nodes)}`)
   }
-  const senders = await sendersOf(client, block.messages, block.height)
+  const senders = await sendersOf(client, block.messages, block.height, genesisHash)
   if (options.json) {
     const messages = block.messages.map((message, at) => ({
       ...message,
@@ -53,34 +55,39 @@ async function printBlock(height: number | 'latest', options: Options, { termina
   }
 }
 
-/** The block with its proven header, finalization and messages. @throws ClientError, Failure */
+interface Verification {
+  readonly roots: TrustRoots
+  readonly nodes: readonly string[]
+  /** Whether the leader's signature and the commitments are needed too. */
+  readonly isDetailed: boolean
+}
+
+/** The block with proven fields only, in the order of a node's response. @throws ClientError, Failure */
 async function verified(
-  sent: BlockReply,
+  sent: BlockReply & { readonly signature?: unknown },
   wanted: number | 'latest',
-  roots: TrustRoots,
-  nodes: readonly string[],
+  { roots, nodes, isDetailed }: Verification,
 ): Promise<BlockReply> {
   const height = wanted === 'latest' ? sent.height : wanted
-  const trust = roots.at(height)
+  const client = new VerifiedClient({ nodes, trust: roots.ofBlock(height) })
   if (height === 0) {
-    const { id, time } = genesisBlock(trust)
-    return { ...sent, height, id, time, header: null, messages: [], finalization: null }
+    const { id, time } = genesisBlock(client.trust)
+    const empty = { header: null, headerBytes: null, signature: null, messages: [], commitments: [] }
+    return { height, id, time, ...empty, finalization: null }
   }
-  const proven = await new VerifiedClient({ nodes, trust }).headers({ from: height, to: height })
+  const proven = await client.headers({ from: height, to: height })
   if (proven === undefined) throw new Failure(`block ${height}: no node proves that it is final`)
-  const { header, finality } = proven.block
-  const signatures = finality.signers.map(
-    (validator) =>
-      sent.finalization?.signatures.find((each) => each.validator === validator) ?? { validator },
-  )
-  const headerJson = { ...header, vrfProof: Buffer.from(header.vrfProof).toString('hex') }
-  const finalization = { ...sent.finalization, view: finality.view, signatures }
-  return {
-    ...sent,
-    ...provenBlock(trust, proven.block, sent, nodes.join(' or ')),
-    header: headerJson,
-    finalization,
+  const [{ trust }, node] = [client, nodes.join(' or ')]
+  const { messages, ...identity } = provenBlock(trust, proven.block, sent, node)
+  const { finalization, ...header } = provenFinality(proven)
+  if (!isDetailed) return { ...identity, ...header, messages, finalization }
+  const http = httpOf(nodes, undefined, trust.genesis.hash)
+  const body = {
+    signature: provenSignature(trust, proven.block, sent.signature, node),
+    messages,
+    commitments: await provenCommitments(http, trust, proven.block.header),
   }
+  return { ...identity, ...header, ...body, finalization }
 }
 
 function rowsOf({ height, id, time, header, finalization, messages }: BlockReply): [string, string][] {

@@ -1,7 +1,7 @@
 // `diseq checkpoint`: prints a recent block and the next validator set, as a trusted starting point other than
 // genesis.
 import type { Command } from 'commander'
-import { Client, VerifiedClient } from '../../client/index.ts'
+import { Client, type NodeStatus, VerifiedClient } from '../../client/index.ts'
 import { type CheckpointJson, checkpointAt, type Trust, trustedBlockOf } from '../../proofs/index.ts'
 import { anchorOf } from '../../client/consumer/heights.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
@@ -29,22 +29,7 @@ async function printCheckpoint(options: Options, { terminal }: Context): Promise
   const nodes = nodesOf(options)
   const trust = trustRootsOf(options, terminal)?.at()
   const { node, status } = await findLatest(httpOf(nodes, undefined, trust?.genesis.hash), terminal)
-  const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = status
-  const client = new Client({ nodes: [node] })
-  const reply = await client.validators({ height: finalHeight + 1 })
-  if (reply === undefined)
-    throw new Failure(`${node}: does not know the next block's validator set; try again`)
-  const { from, verifiedFrom, set } = reply
-  const checkpoint: CheckpointJson = {
-    type: 'diseq/1/checkpoint',
-    genesis: genesisHash,
-    height: finalHeight,
-    id: finalBlockId,
-    time: finalBlockTime,
-    from: verifiedFrom ?? from,
-    set,
-  }
-  if (trust !== undefined) await requireProven(checkpoint, trust, nodes)
+  const checkpoint = await (trust ? provenAt(status.finalHeight, trust, nodes) : reportedBy(node, status))
   // Always JSON, because the output is a file for others to use.
   terminal.print(JSON.stringify(checkpoint))
   const source = nodes.length === 1 ? 'your node' : node
@@ -52,18 +37,25 @@ async function printCheckpoint(options: Options, { terminal }: Context): Promise
 }
 
 /** @throws Failure, ClientError */
-async function requireProven(claimed: CheckpointJson, trust: Trust, nodes: readonly string[]): Promise<void> {
-  const { height } = claimed
-  const client = new VerifiedClient({ nodes, trust })
+async function reportedBy(node: string, status: NodeStatus): Promise<CheckpointJson> {
+  const { genesisHash: genesis, finalHeight: height, finalBlockId: id, finalBlockTime: time } = status
+  const reply = await new Client({ nodes: [node] }).validators({ height: height + 1 })
+  if (reply === undefined)
+    throw new Failure(`${node}: does not know the next block's validator set; try again`)
+  const { from, verifiedFrom, set } = reply
+  return { type: 'diseq/1/checkpoint', genesis, height, id, time, from: verifiedFrom ?? from, set }
+}
+
+/** @throws Failure, ClientError */
+async function provenAt(height: number, trust: Trust, nodes: readonly string[]): Promise<CheckpointJson> {
   const anchor = anchorOf(trust).block
-  const header =
-    height > anchor.height ? (await client.headers({ from: height, to: height }))?.block : undefined
-  const proven = checkpointAt(client.trust, header === undefined ? anchor : trustedBlockOf(trust, header))
-  const isSame = (['genesis', 'height', 'id', 'time', 'set'] as const).every(
-    (name) => claimed[name] === proven[name],
-  )
-  if (!isSame)
+  if (height === anchor.height) return checkpointAt(trust, anchor)
+  if (height < anchor.height)
     throw new Failure(
-      `block ${height} or its validators are not those that the genesis file leads to; choose another node`,
+      `the nodes have blocks up to ${height}, but the home's checkpoint is at ${anchor.height}`,
     )
+  const client = new VerifiedClient({ nodes, trust })
+  const proven = await client.headers({ from: height, to: height })
+  if (proven === undefined) throw new Failure(`block ${height}: no node proves that it is final`)
+  return checkpointAt(client.trust, trustedBlockOf(trust, proven.block))
 }

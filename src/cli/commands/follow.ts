@@ -262,7 +262,7 @@ async function printMessages(options: Options, roots: TrustRoots | undefined, re
   let left = reader.count
   let isEmpty = true
   for await (const block of blocks) {
-    trust ??= await trustOfNode(client, block.genesisHash)
+    trust ??= await trustOfNode(client, roots?.at().genesis.hash ?? block.genesisHash)
     filter.reload()
     for (const message of block.messages) {
       isEmpty = false

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { Client } from '../../client/index.ts'
 import { highestOf, survey } from '../../client/reading/latest.ts'
 import { newestHeaderOf } from '../../proofs/attach-sets.ts'
+import type { Proven } from '../../proofs/index.ts'
 import {
   type CommonOptions,
   type Context,
@@ -27,7 +28,7 @@ import type { Terminal } from '../terminal.ts'
 import { asciiJson } from '../format.ts'
 import { untilOption } from '../periods.ts'
 import { genesisOption, type RootOptions, trustRootsOf } from '../trust-roots.ts'
-import { checkedProof, needsSets } from './proof/checked.ts'
+import { checkedProof, checkedSets, needsSets } from './proof/checked.ts'
 import { type ExportOptions, exportNamespace, namespaceProofOf } from './proof/export.ts'
 
 interface Options extends CommonOptions, ExportOptions {
@@ -127,22 +128,38 @@ async function printProof(id: string | undefined, options: Options, { terminal }
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
   if (selected !== undefined && (options.from ?? options.to ?? options.since ?? options.until) !== undefined)
     return exportNamespace(selected, options, terminal)
-  const proof = await fetchProof(id, options, await nodesFor(id, options, terminal))
+  const nodes = await nodesFor(id, options, terminal)
+  const proof = await fetchProof(id, options, nodes)
   const from = (selected ?? headers) === undefined ? undefined : options.height
-  const facts = {
-    ...(id !== undefined && { id: hashOf(id, 'id') }),
-    ...(key !== undefined && { key: hashOf(key, '--key') }),
-    ...(evidence !== undefined && { validator: evidence }),
-  }
-  // A later part of the set chain follows from sets that it does not contain.
-  const isPartial = sets === true && options.height !== undefined
-  terminal.print(asciiJson(isPartial ? proof : checkedProof(proof, { selected, from, facts }, options)))
+  const printed = sets
+    ? await checkedSets(proof, options.height ?? 1, { nodes, roots: options.roots })
+    : checkedProof(proof, { selected, from, isAsked: (proven) => isAsked(proven, id, options) }, options)
+  terminal.print(asciiJson(printed))
   const end = newestHeaderOf(proof)?.height ?? 0
   const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
   if ((selected ?? headers) !== undefined && end < wanted)
     terminal.note(
       `The proof ends at block ${end}, not ${wanted}: no node has more, or it would be too large.`,
     )
+}
+
+/** Whether a valid proof of a message, a key or evidence is the one that the arguments ask for. */
+function isAsked(proven: Proven, id: string | undefined, options: Options): boolean {
+  const { key, evidence, height, from, to } = options
+  if (evidence !== undefined) return Reflect.get(proven, 'validator') === evidence
+  if (!('block' in proven) || proven.block.header.height !== (height ?? proven.block.header.height))
+    return false
+  if (id !== undefined)
+    return (
+      proven.kind === 'finality' &&
+      proven.id === hashOf(id, 'id') &&
+      (!options.trie || proven.trie !== undefined)
+    )
+  if (!('key' in proven) || proven.key !== hashOf(key ?? '', '--key')) return false
+  if (proven.kind === 'trie' || from === undefined) return proven.kind === 'trie' && from === undefined
+  // A proof of absence may end early, and one of presence need only overlap the range.
+  const latestStart = proven.data === undefined ? from : typeof to === 'number' ? to : Infinity
+  return proven.from <= latestStart && from <= proven.to
 }
 
 /** The nodes to ask, the one that is furthest ahead first if that affects the proof. */

@@ -76,6 +76,9 @@ export async function fetchProof<T extends OfBlock>(
   return answerOf(context, sets, await requestJson(context, paths), check)
 }
 
+const unknownSetHint =
+  '; a node that joined from a checkpoint may lack the earlier validator set changes, so add one that has all history'
+
 /** Like `fetchProof`, for a response that has arrived. */
 export async function answerOf<T extends OfBlock>(
   context: OneNode,
@@ -86,10 +89,11 @@ export async function answerOf<T extends OfBlock>(
   if (status === 404) return undefined
   const verdict = await sets.checkWithUpdates(context, () => (isBare(body) ? check(body) : notBare))
   if (verdict === undefined) return undefined
-  if (!verdict.ok)
-    throw new ClientError('bad-proof', `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`, {
-      node,
-    })
+  if (!verdict.ok) {
+    const hint = verdict.reason === 'other-validators' ? unknownSetHint : ''
+    const sentence = `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}${hint}`
+    throw new ClientError('bad-proof', sentence, { node })
+  }
   if ((await sets.anchorAt(context, trustedBlockOf(sets.trust, verdict.block))) === undefined)
     return undefined
   return { ...verdict, servedBy: node, proof: body }

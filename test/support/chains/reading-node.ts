@@ -40,6 +40,11 @@ export class ReadingNode extends ChainNode {
     return final && { kind: 'final', ...final, messages: messagesOf(final) }
   }
 
+  override async blockOrder(height: number) {
+    const final = await this.chain.builder.store.readFinal(height)
+    return final && { block: final.block, batches: [] }
+  }
+
   override async validatorSet(height: number) {
     return height > this.tipHeight() + 2
       ? undefined

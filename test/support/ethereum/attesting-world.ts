@@ -192,6 +192,7 @@ export class AttestingWorld {
       finalityProof: async (id: never) => textOf(await maker.finality(id)),
       headers: async (range: never) => textOf(await maker.headers(range)),
       setChain: async (after: number) => textOf(await maker.sets(after)),
+      genesisText: () => this.chain.genesisText,
     })
     const { get } = callsTo(t, {}, node)
     const fetch: typeof globalThis.fetch = async (input) => {

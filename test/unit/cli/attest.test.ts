@@ -40,7 +40,7 @@ test("an inbox's deployment warns of a start that may be pruned", async () => {
   assert.equal(await notesOf('a', '--height', '5'), '')
 })
 
-test('--after with the genesis file calls no contract up to date whose validators have changed', async (t) => {
+test('--after calls no contract up to date whose validators have changed', async (t) => {
   const world = await AttestingWorld.create([1, 1, 1, 1])
   await world.start([0, 1, 2, 3])
   await world.pass()
@@ -49,19 +49,12 @@ test('--after with the genesis file calls no contract up to date whose validator
   const replayLists = (path: string, body: unknown) => (path === '/v1/attesters' ? firstOf(body) : body)
   t.mock.method(globalThis, 'fetch', world.clientOf(t, () => 0, replayLists).fetch)
   const genesis = new Operators(t).file('genesis.json', world.chain.genesisText)
-  const after = async () => {
-    const { code, err } = await diseq([
-      'attest',
-      '--after',
-      '1',
-      '--genesis',
-      genesis,
-      '--node',
-      'http://node',
-    ])
+  const after = async (...flags: string[]) => {
+    const { code, err } = await diseq(['attest', '--after', '1', ...flags, '--node', 'http://node'])
     return `${code} ${err}`
   }
-  assert.match(await after(), /^0 The contract is up to date/)
+  const modes = [['--genesis', genesis], []]
+  for (const flags of modes) assert.match(await after(...flags), /^0 The contract is up to date/)
   await world.change([2, 1, 1, 0])
-  assert.match(await after(), /^1 .*the validators changed at block 4/)
+  for (const flags of modes) assert.match(await after(...flags), /^1 .*the validators changed at block 4/)
 })

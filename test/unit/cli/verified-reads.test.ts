@@ -1,11 +1,13 @@
 // With a genesis file, the reading commands print what they print without one, or refuse what a node has forged.
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
 import { connect } from '../../../src/client/connect/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'
+import { HeaderChain } from '../../support/chains/header-chain.ts'
+import { HeaderNode } from '../../support/chains/header-node.ts'
 import { ReadingNode } from '../../support/chains/reading-node.ts'
 import { logChain, sendersText } from '../../support/consuming.ts'
 import { diseq } from '../../support/operators.ts'
@@ -56,6 +58,7 @@ test('a genesis file changes no output of an honest node', async (t) => {
     [...follow, ...inNamespace],
     ['follow', '--from', '3', '--to', 'latest', '--namespaces', 'v*'],
     ['follow', '--since', await timeOf(3), '--to', '5'],
+    ['block', '0', '--json'],
     ['block', '1', '--json'],
     ['block', 'latest'],
     ['proof', id, '--bare'],
@@ -91,6 +94,96 @@ test('with a genesis file or a home, no command prints a forged message', async 
       (await run(t, 'forger honest', [...args, ...genesis])).out,
       (await run(t, 'honest', args)).out,
     )
+})
+
+/** Runs a command against one node, whose successful responses pass through `edit`. */
+async function runEdited(
+  t: TestContext,
+  args: readonly string[],
+  edit: (path: string, body) => unknown,
+  source = honest,
+) {
+  const { mock } = t.mock.method(globalThis, 'fetch', async (url, init) => {
+    const response = await source(url, init)
+    if (!response.ok) return response
+    const body = await response.json()
+    return Response.json((await edit(new URL(url).pathname, body)) ?? body, response)
+  })
+  const result = await diseq([...args, '--node', 'http://honest'])
+  mock.restore()
+  return result
+}
+
+test('block --json and checkpoint pass on no field that a node has forged', async (t) => {
+  const other = await (await honest('http://honest/v1/blocks/4')).json()
+  const block = ['block', '3', '--json', ...genesis]
+  const { out } = await run(t, 'honest', block)
+  for (const name of [...Object.keys(other), 'extra']) {
+    const forge = (path, body) => (path === '/v1/blocks/3' ? { ...body, [name]: other[name] ?? 1 } : body)
+    const forged = await runEdited(t, block, forge)
+    assert.deepEqual(
+      [forged.code, forged.out.trim()],
+      /^(messages|signature)$/.test(name) ? [1, ''] : [0, out.trim()],
+      name,
+    )
+  }
+  const order = await (await honest('http://honest/v1/blocks/4/order')).json()
+  const { err } = await runEdited(t, block, (path) => (path.endsWith('/order') ? order : undefined))
+  assert.match(err, /commitments that are not those of block 3/)
+  const checkpoint = ['checkpoint', ...genesis]
+  const forged = await runEdited(t, checkpoint, (_, body) =>
+    'set' in body ? { ...body, verifiedFrom: 5 } : body,
+  )
+  assert.equal(forged.out, (await run(t, 'honest', checkpoint)).out)
+})
+
+test('proof refuses a valid proof that is not the requested one', async (t) => {
+  const proof = await (await honest(`http://honest/v1/messages/${id}/proof`)).text()
+  const replaying: typeof honest = async (url, init) =>
+    String(url).includes('/proof') ? Response.json(JSON.parse(proof)) : honest(url, init)
+  for (const [args, code] of [
+    [[id, '--height', '3'], 0],
+    [[id, '--height', '4'], 1],
+    [[id, '--trie'], 1],
+    [['--key', id], 1],
+  ] as const) {
+    const result = await runEdited(t, ['proof', ...args, ...genesis], () => undefined, replaying)
+    assert.deepEqual(
+      [result.code, /not the one that was requested/.test(result.err)],
+      [code, code === 1],
+      result.err,
+    )
+  }
+})
+
+test('proof --sets verifies a later part of the changes, and a node that lacks the first needs its checkpoint', async (t) => {
+  const changing = new HeaderChain()
+  for (const person of [0, 1, 2]) changing.add().add({ powers: { [person]: 0, [person + 4]: 1 } })
+  changing.add().add().add()
+  const own = new HeaderNode(changing)
+  const source = fetchOf({ 'http://honest': own })
+  mkdirSync(file('joined'))
+  writeFileSync(file('joined/genesis.json'), own.genesisText())
+  const trusted = ['--genesis', file('joined/genesis.json')]
+  const sets = ['proof', '--sets', '--height', '4', ...trusted]
+  const whole = await runEdited(t, sets, () => undefined, source)
+  assert.equal(JSON.parse(whole.out).links.length, 2, whole.err)
+  const skipping = (_, body) => (body.links?.length === 2 ? { ...body, links: body.links.slice(1) } : body)
+  assert.match((await runEdited(t, sets, skipping, source)).err, /does not verify/)
+
+  const { out: checkpoint } = await runEdited(t, ['checkpoint', ...trusted], () => undefined, source)
+  own.tellsSets = false
+  const joined = async (...args: string[]) => {
+    const { mock } = t.mock.method(globalThis, 'fetch', source)
+    const { code, err } = await diseq([...args, '--node', 'http://honest'], {
+      env: { DISEQ_HOME: file('joined') },
+    })
+    mock.restore()
+    return `${code} ${err}`
+  }
+  assert.match(await joined('checkpoint'), /^1 .*joined from a checkpoint/)
+  writeFileSync(file('joined/checkpoint.json'), checkpoint)
+  assert.match(await joined('checkpoint'), /^0 /)
 })
 
 test('a node cannot make follow skip a block', async (t) => {
@@ -129,11 +222,23 @@ test('an audit proves both ends of a period, and names what is wrong with a file
   assert.match(await audit(exported, ...period), /^0 3\/0,4\/0 OK: .* until .*blocks 2 to 5 prove, in "vertr/)
   assert.match(await audit(exported, '--since', await timeOf(2, -1)), /^1 none .*may lack earlier blocks/)
   assert.match(
-    await audit(exported, ...period, '--until', await timeOf(5, 1)),
+    await audit(exported, '--since', await timeOf(3), '--until', await timeOf(5, 1)),
     /^1 none .*proven up to block 5 /,
   )
   assert.match(await audit(JSON.stringify(JSON.parse(exported), null, 2)), /^1 none .*one proof per line/)
   assert.match(await audit(Buffer.from(exported, 'utf16le')), /^1 none .*byte order mark/)
+})
+
+test('both verifiers refuse an oversized proof without reading all of it', {
+  skip: lacksPython(),
+}, async (t) => {
+  // A sparse file, of which a whole read would fail: it is larger than any string or buffer, and than the memory.
+  writeFileSync(file('huge'), '{"type":')
+  truncateSync(file('huge'), 2 ** 40)
+  const own = await diseq(['verify', ...genesis, file('huge')])
+  const python = await runProgram(t, 'python3', ['-B', pythonVerifier, genesis[1], file('huge')])
+  for (const { code, err } of [own, python])
+    assert.match(`${code} ${err}`, /^1 .*more than 67108864 characters/)
 })
 
 test('a running consumer applies an edit of its list of senders, and stops at an invalid one', async () => {

@@ -1,6 +1,6 @@
 // The modes of `diseq attest` that print, check and update attester lists.
 import assert from 'node:assert/strict'
-import { Client, ClientError, VerifiedClient } from '../../../client/index.ts'
+import { Client, ClientError } from '../../../client/index.ts'
 import {
   type AttestedBlock,
   attestedBlock,
@@ -12,7 +12,9 @@ import {
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 import { MaybeLagging, NotYet } from '../../lagging-node.ts'
+import { trustOfGenesisAt } from '../../periods.ts'
 import { atOnce, catchUpMs } from '../../read-nodes.ts'
+import type { TrustRoots } from '../../trust-roots.ts'
 import { type AttestOptions, creationOf, requireThreshold, jsonOf, namesOf, print } from './output.ts'
 
 type Report = CheckedList & { readonly absent: readonly number[] | undefined }
@@ -36,14 +38,16 @@ export async function printCheck(list: Uint8Array, options: AttestOptions): Prom
   terminal.print(await reserveOf(found, node))
 }
 
+/** Without a genesis file there is one node, whose lists are compared with its own chain. */
 export async function printChanges(
   after: Uint8Array | number,
   options: AttestOptions,
-  nodes: readonly string[],
+  { nodes, roots }: { readonly nodes: readonly string[]; readonly roots: TrustRoots | undefined },
 ): Promise<void> {
-  const { node, terminal, genesis } = options
+  const { node, terminal } = options
   const { calls, isComplete, staleReason } = await attesterChanges({
-    nodes: [node],
+    nodes: [...new Set([node, ...nodes])],
+    trust: roots?.ofBlock(heightOfList(after) + 2) ?? (await trustOfGenesisAt(nodes)),
     after,
     catchUpTimeoutMs: catchUpMs,
   })
@@ -56,26 +60,7 @@ export async function printChanges(
       `--after: ${node} has no handover from ${list} to the latest list yet; a quorum of both the old and the new validators must run with "attest: on", and a block must follow that list`,
     )
   }
-  if (genesis !== undefined)
-    await requireLatestSet(calls.at(-1)?.height ?? heightOfList(after), genesis, nodes)
   if (calls.length === 0) terminal.note('The contract is up to date.')
-}
-
-/** A node can hide the lists of later validators, but not the changes that another node proves. @throws Failure */
-async function requireLatestSet(
-  listHeight: number,
-  genesis: string,
-  nodes: readonly string[],
-): Promise<void> {
-  const client = new VerifiedClient({ nodes, trust: readTrust(genesis), catchUpTimeoutMs: catchUpMs })
-  const { sets } = await client.updateTrust()
-  // The list of a block has the validators of the second block after it.
-  const own = sets.findLastIndex(({ from }) => from <= listHeight + 2)
-  const changed = sets.slice(own).find(({ powers }) => String(powers) !== String(sets[own]?.powers))
-  if (changed !== undefined)
-    throw new Failure(
-      `--after: the validators changed at block ${changed.from}, but the latest list that was offered is of block ${listHeight}; ask another node`,
-    )
 }
 
 function heightOfList(list: Uint8Array | number): number {

@@ -1,26 +1,29 @@
 // `diseq proof` with a genesis file prints only a proof that verifies, and that is about what was asked.
 import { nameOf, unescapePatterns } from '../../../client/core/names.ts'
+import { VerifiedClient } from '../../../client/index.ts'
 import { newestHeaderOf } from '../../../proofs/attach-sets.ts'
 import {
+  type Proven,
   type Trust,
-  type Verdict,
   verifyHeaders,
   verifyNamespace,
   verifyProof,
+  verifySets,
   verifySpans,
 } from '../../../proofs/index.ts'
 import { refusalMessages } from '../../../proofs/refusal-messages.ts'
 import { verifySelection } from '../../../proofs/runs.ts'
 import { Failure } from '../../errors.ts'
 import type { Selected } from '../../namespaces.ts'
+import { atOnce } from '../../read-nodes.ts'
 import type { TrustRoots } from '../../trust-roots.ts'
 
 interface Asked {
   readonly selected?: Selected | undefined
   /** The first block of a range. */
   readonly from?: number | undefined
-  /** Fields that the verdict must have. */
-  readonly facts?: Readonly<Record<string, unknown>>
+  /** For any other proof: whether it is about the right subject. */
+  readonly isAsked?: (proven: Proven) => boolean
 }
 
 interface Manner {
@@ -37,29 +40,50 @@ export function needsSets({ bare, roots }: Manner): boolean {
 /** @param proof fetched as `needsSets` says. @returns the proof to print. @throws Failure */
 export function checkedProof(proof: unknown, asked: Asked, { roots, spans, bare }: Manner): unknown {
   if (roots === undefined) return proof
-  const trust = roots.at(asked.from ?? newestHeaderOf(proof)?.height ?? 0)
-  const verdict = verdictOf({ trust, proof }, asked, spans)
-  const isOther = Object.entries(asked.facts ?? {}).some(
-    ([name, value]) => Reflect.get(verdict, name) !== value,
-  )
-  if (!verdict.ok || isOther) {
-    const why = verdict.ok ? 'it is not the one that was requested' : refusalMessages[verdict.reason]
-    throw new Failure(
-      `the node's proof does not verify against ${roots.genesisFile}: ${why}; choose another node with --node`,
-    )
-  }
+  const { selected, from, isAsked } = asked
+  const trust = from === undefined ? roots.ofBlock(oldestHeightOf(proof)) : roots.at(from)
+  const verdict =
+    from === undefined ? verifyProof({ trust, proof }) : verifyRange({ trust, proof, from }, selected, spans)
+  if (!verdict.ok) throw refusal(roots, refusalMessages[verdict.reason])
+  if (from === undefined && !isAsked?.(verdict as Proven))
+    throw refusal(roots, 'it is not the one that was requested')
   const { sets: _, ...rest } = proof as { readonly sets?: unknown }
   return bare ? rest : proof
 }
 
-function verdictOf(
-  claim: { readonly trust: Trust; readonly proof: unknown },
-  { selected, from }: Asked,
+/** A message's proof may also have a later header, for the trie. */
+function oldestHeightOf(proof: unknown): number {
+  return newestHeaderOf({ ...Object(proof), trie: undefined })?.height ?? 0
+}
+
+/** The validator set changes in the blocks from `from` on. They follow from the set of that block, which is proven first.
+ *  @returns the proof to print. @throws Failure, ClientError */
+export async function checkedSets(
+  proof: unknown,
+  from: number,
+  { nodes, roots }: { readonly nodes: readonly string[]; readonly roots: TrustRoots | undefined },
+): Promise<unknown> {
+  if (roots === undefined) return proof
+  const known = await new VerifiedClient({ ...atOnce(...nodes), trust: roots.at(from) }).updateTrust()
+  const earlier = known.sets.filter((set) => set.from <= from)
+  const verdict = verifySets({ trust: { ...known, sets: earlier }, proof })
+  if (!verdict.ok) throw refusal(roots, refusalMessages[verdict.reason])
+  return proof
+}
+
+function refusal({ genesisFile }: TrustRoots, why: string): Failure {
+  return new Failure(
+    `the node's proof does not verify against ${genesisFile}: ${why}; choose another node with --node`,
+  )
+}
+
+function verifyRange(
+  claim: { readonly trust: Trust; readonly proof: unknown; readonly from: number },
+  selected: Selected | undefined,
   spans = false,
-): Verdict<object> {
-  if (from === undefined) return verifyProof(claim)
-  if (selected === undefined) return verifyHeaders({ ...claim, from })
+) {
+  if (selected === undefined) return verifyHeaders(claim)
   if (selected.namespaces !== undefined)
-    return verifySelection({ ...claim, from, namespaces: unescapePatterns(selected.namespaces) })
-  return (spans ? verifySpans : verifyNamespace)({ ...claim, from, namespace: nameOf(selected.namespace) })
+    return verifySelection({ ...claim, namespaces: unescapePatterns(selected.namespaces) })
+  return (spans ? verifySpans : verifyNamespace)({ ...claim, namespace: nameOf(selected.namespace) })
 }
