@@ -92,6 +92,9 @@ class AsyncClient:
         self._repeats_are_retries = repeats_are_retries
         self._sessions: dict[asyncio.AbstractEventLoop, Sending] = {}
         self._closes = Closes()
+        # The last block in which a message of this client is final. 'latest' is never below it, even if a load
+        # balancer passes a read to a node that lags.
+        self._written_height = 0
 
     async def __aenter__(self) -> 'AsyncClient':
         return self
@@ -166,6 +169,7 @@ class AsyncClient:
         grace = max(POLL_SECONDS, 1 - timeout) + len(ids) / MAX_REQUEST_MESSAGES
         with waiting():
             positions = await session.calls.run(session.positions_of(ids, timeout), timeout, grace=grace)
+            self._note_written(each.height for each in positions)
             require_whole_groups(listed, positions)
             return positions
 
@@ -197,7 +201,9 @@ class AsyncClient:
         """
         proofs, position = self._require_proofs('proof'), message if isinstance(message, Position) else None
         require_timeout(timeout)
-        return (await self._session().calls.run(proofs.of_message(id_of(message), position), timeout))[0]
+        proof, position = await self._session().calls.run(proofs.of_message(id_of(message), position), timeout)
+        self._note_written([position.height])
+        return proof
 
     @overload
     async def check_delivery(self, message: Message, *, timeout: float = ...) -> Delivery: ...
@@ -216,6 +222,7 @@ class AsyncClient:
         messages = [message] if isinstance(message, Message) else list(message)
         require_timeout(timeout)
         deliveries = await self._session().calls.run(check_deliveries(proofs, self.consume, messages), timeout)
+        self._note_written(each.height or 0 for each in deliveries)
         return deliveries[0] if isinstance(message, Message) else deliveries
 
     def consume(
@@ -267,7 +274,12 @@ class AsyncClient:
 
     async def _close(self, exiting_thread: int | None, cause: BaseException | None) -> None:
         self._closes.add(exiting_thread)
-        await self._session().close(cause)
+        session = self._session()
+        await session.close(cause)
+        self._note_written([session.anchor.height])
+
+    def _note_written(self, heights: Iterable[int]) -> None:
+        self._written_height = max([self._written_height, *heights])
 
     def _session(self, loop: asyncio.AbstractEventLoop | None = None) -> Sending:
         """A forked child has another loop, and starts afresh. A loop that follows a closed one continues its queue."""
@@ -295,7 +307,7 @@ class AsyncClient:
         return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, until, senders)
 
     async def _next_page(self, reading: Reading) -> None:
-        await reading.next_page(self._session().calls)
+        await reading.next_page(self._session().calls, self._written_height)
 
     def _require_proofs(self, method: str) -> Proofs:
         if self._proofs is None:

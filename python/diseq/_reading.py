@@ -108,12 +108,12 @@ class Reading:
             items = self._consumer.items_after(count)
         return items and [item_of(each) for each in items]
 
-    async def next_page(self, calls: Calls) -> None:
+    async def next_page(self, calls: Calls, written_height: int) -> None:
         """Also returns if the request was cancelled. Only `items_after` decides whether the consumer has ended."""
         loop = asyncio.get_running_loop()
         if self._consumer is None:
             with checking():
-                consumer = self._start()
+                consumer = self._start(written_height)
             if self._contact:
                 self._contact.attach(consumer)
             self._consumer, self._closes_before = consumer, self._closes.count

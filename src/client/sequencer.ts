@@ -14,7 +14,7 @@ import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
 import { ClientError } from './core/errors.ts'
 import { escapeName, nameOf } from './core/names.ts'
-import { only, requireKnownOptions } from './core/option-names.ts'
+import { checkCall, only, requireKnownOptions } from './core/option-names.ts'
 import { clientOptionNames, type ClientOptions } from './core/options.ts'
 import type { Cancellable } from './core/retries.ts'
 import type { MessageState } from './json/replies.ts'
@@ -83,7 +83,8 @@ export class NamespaceSequencer {
    *  there is none yet.
    *  @throws ClientError if no node sends a valid proof; `other-chain` if `after` or all nodes belong to a chain other
    *  than the trusted one. */
-  async nextBatch(after: TrustedBlock, { signal }: Cancellable = {}): Promise<SequencedBatch | undefined> {
+  async nextBatch(after: TrustedBlock, call: Cancellable = {}): Promise<SequencedBatch | undefined> {
+    const { signal } = checkCall('nextBatch', call)
     const namespace = escapeName(this.#options.namespace)
     const proofs: unknown[] = []
     let trusted = after

@@ -60,7 +60,7 @@ def run_audit(arguments):
     elif audit.last['height'] > checkpoint['height']:
         notes.append('The blocks after the checkpoint, block %d, rest on the signatures of the validators since.' % checkpoint['height'])
     sys.stdout.flush()
-    print('\n'.join(options.notes + notes), file=sys.stderr)
+    print('\n'.join(notes), file=sys.stderr)
 
 
 def proof_line(line: str) -> str:

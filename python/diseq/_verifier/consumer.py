@@ -79,9 +79,10 @@ def copy_of(value):
 
 class Consumer:
     """Reads a namespace page by page: `next_page`, then `items_after` until that needs another page. Both can be
-    repeated after any exception. The arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
+    repeated after any exception. The arguments are those of `consume`, and `namespace` may be a list from `subject_of`.
+    The latest block is never below `written_height`."""
 
-    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None, until=None) -> None:
+    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None, until=None, written_height=0) -> None:
         demand(nodes, 'malformed', 'expected at least one node')
         self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
         if not isinstance(namespace, list):
@@ -98,6 +99,7 @@ class Consumer:
         self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
         self.ends_latest, self.known = last == 'latest', known_block(self.cursor, given)
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
+        self.floor = max(self.known, Pin(written_height, None, "this client's last write"), key=lambda each: each.height)
         self.catch_up, self.until = CatchUp(), until_of(until, since, last)
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
@@ -113,7 +115,7 @@ class Consumer:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
 
     async def latest(self) -> int:
-        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure, self.catch_up)
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.floor, self.failover.on_failure, self.catch_up)
 
     async def latest_once_reachable(self) -> int:
         async def prove(attempt: Attempt) -> int:

@@ -53,8 +53,6 @@ def run_follow(arguments):
     end.add_argument('--until', type=time_option, metavar='TIME', help='stop before this time; fails if no later block proves that end yet')
     end.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
-    for note in options.notes:
-        print(note, file=sys.stderr)
     subject = subject_options(parser, options)
     if options.until is not None and options.until < (options.since or 0):
         parser.error('--until is before --since')

@@ -7,19 +7,18 @@ from .subjects import subject_of
 
 
 def parser_of(command: str, description: str) -> argparse.ArgumentParser:
-    """A parser whose result has `notes` of the options whose value has replaced an earlier one."""
+    """A parser that refuses an option whose value would replace an earlier one."""
     given = {}
 
     class Store(argparse.Action):
         def __call__(self, parser, options, value, flag=None) -> None:
             if given.get(self.dest, value) != value:
-                options.notes.append('diseq-verify: %s is given more than once; the last value is used' % flag)
+                parser.error('%s is given more than once, with different values; keep only one' % flag)
             given[self.dest] = value
             setattr(options, self.dest, value)
 
     parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
     parser.register('action', None, Store)
-    parser.set_defaults(notes=[])
     return parser
 
 

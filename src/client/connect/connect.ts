@@ -6,7 +6,8 @@ import { guarded } from '../core/iteration.ts'
 import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
 import { clientOptionNames, writtenHeightKey } from '../core/options.ts'
 import { childOf } from '../core/signals.ts'
-import { abandonSends, Client, type SendOptions, writtenHeightOf } from '../client.ts'
+import { abandonSends, Client, type SendOptions } from '../client.ts'
+import { contextOf } from '../reading/read-client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
@@ -143,6 +144,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const found = await this.#verify('proof', limits, (verified, signal) =>
       verified.message(id, { height, signal }),
     )
+    contextOf(this.client).endpoints.noteWritten(found?.block.header.height)
     if (found !== undefined) return found.proof as object
     const where = height === undefined ? 'as final' : `in block ${height}`
     throw new ClientError('refused', `no node has message ${id} ${where}`, { node: this.#node, status: 404 })
@@ -157,6 +159,8 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const deliveries = await this.#verify('checkDelivery', limits, (verified, signal) =>
       checkDeliveries(verified, { ...this.#optionsFor('checkDelivery'), signal }, messages),
     )
+    for (const each of deliveries)
+      if (each.state === 'final') contextOf(this.client).endpoints.noteWritten(each.height)
     return isList ? deliveries : (deliveries[0] as Delivery)
   }
 
@@ -177,7 +181,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
         ...range,
         senders,
         signal: call.signal,
-        ...{ [writtenHeightKey]: writtenHeightOf(this.client) },
+        ...{ [writtenHeightKey]: contextOf(this.client).endpoints.writtenHeight },
       }))
         yield consumedOf(item)
     } finally {

@@ -2,7 +2,7 @@
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
-import { requireKnownOptions } from '../core/option-names.ts'
+import { checkCall, requireKnownOptions } from '../core/option-names.ts'
 import { nameOf } from '../core/names.ts'
 import { forNode, type OneNode } from '../core/options.ts'
 import { type Cancellable, withSignal, requireNotAborted } from '../core/retries.ts'
@@ -72,18 +72,19 @@ export class LightClient {
 
   /** Returns the next final headers and advances the tip to the last; empty if no node has more.
    *  @throws ForkError; ClientError if no node gives a valid response. */
-  nextHeaders(call?: Cancellable): Promise<readonly ProvenHeader[]> {
-    return this.#next((context) => this.#headers(context), call)
+  async nextHeaders(call?: Cancellable): Promise<readonly ProvenHeader[]> {
+    return this.#next((context) => this.#headers(context), checkCall('nextHeaders', call))
   }
 
   /** Like `nextHeaders`, with a namespace's complete contents in these blocks. */
-  nextBlocks(namespace: string, call?: Cancellable): Promise<readonly NamespaceBlock[]> {
-    return this.#next((context) => this.#blocks(context, namespace), call)
+  async nextBlocks(namespace: string, call?: Cancellable): Promise<readonly NamespaceBlock[]> {
+    return this.#next((context) => this.#blocks(context, namespace), checkCall('nextBlocks', call))
   }
 
   /** Like `nextBlocks`, but uses span proofs where the chain has them. So it returns no headers, and may leave out blocks
    *  without messages, except the last. */
   async nextMessages(namespace: string, call?: Cancellable): Promise<readonly SpanBlock[]> {
+    checkCall('nextMessages', call)
     const { sets, pageBlocks } = this.#fetcher
     const query = { ...this.#range(), namespace: nameOf(namespace), to: Infinity, pageBlocks }
     const page = await this.#fetcher.next((context) => readPage(context, sets, query), this.#tip, call)
@@ -107,7 +108,7 @@ export class LightClient {
   /** Asks every node for the latest verified block, or its own latest. @throws ForkError if a node has a different
    *  final block. */
   async crossCheck(call?: Cancellable): Promise<void> {
-    const context = withSignal(this.#fetcher.context, call)
+    const context = withSignal(this.#fetcher.context, checkCall('crossCheck', call))
     await Promise.all(context.nodes.map((node) => this.#fetcher.forks.compare(forNode(context, node))))
     requireNotAborted(context)
   }

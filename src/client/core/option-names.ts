@@ -11,6 +11,20 @@ export function requireKnownOptions(caller: string, options: object, known: obje
       throw new TypeError(`${caller} has no option ${JSON.stringify(name)}; correct its name, or remove it`)
 }
 
+/** Returns the options of a method that takes `signal` and `names`. @throws TypeError for any other. */
+export function checkCall<T extends object | undefined>(
+  method: string,
+  options: T,
+  ...names: (keyof T & string)[]
+): T {
+  requireKnownOptions(
+    method,
+    options ?? {},
+    Object.fromEntries([...names, 'signal'].map((name) => [name, true])),
+  )
+  return options
+}
+
 /** Returns the options whose names are in `known`. A function that passes its options on uses this to drop its own,
  *  which the receiver would refuse. */
 export function only<T extends object, K extends string>(

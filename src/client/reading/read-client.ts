@@ -17,7 +17,7 @@ import { ClientError } from '../core/errors.ts'
 import { bodyOf, type Reply } from '../core/exchange.ts'
 import { guarded } from '../core/iteration.ts'
 import { nameOf, unescapePatterns } from '../core/names.ts'
-import { requireKnownOptions } from '../core/option-names.ts'
+import { checkCall, requireKnownOptions } from '../core/option-names.ts'
 import {
   type CallContext,
   type ClientOptions,
@@ -89,18 +89,25 @@ export class ReadClient {
   }
 
   /** A node's status: its chain, its height, and whether it is signing. */
-  status(call?: Cancellable): Promise<NodeStatus> {
-    return this.#get<NodeStatus>('/v1/status', 'finalHeight', call)
+  async status(call?: Cancellable): Promise<NodeStatus> {
+    return this.#get<NodeStatus>('/v1/status', 'finalHeight', checkCall('status', call))
   }
 
   /** A node's connected peers. */
   async peers(call?: Cancellable): Promise<readonly PeerReply[]> {
-    return (await this.#get<{ readonly peers: readonly PeerReply[] }>('/v1/peers', 'peers', call)).peers
+    return (
+      await this.#get<{ readonly peers: readonly PeerReply[] }>(
+        '/v1/peers',
+        'peers',
+        checkCall('peers', call),
+      )
+    ).peers
   }
 
   /** The final block at a height, or the latest that any node has; undefined if there is none yet.
    *  @throws ClientError; for the latest block, `busy` if several nodes are all still catching up after `catchUpTimeoutMs`. */
   async block(height: number | 'latest', call?: Cancellable): Promise<BlockReply | undefined> {
+    checkCall('block', call)
     const path = `/v1/blocks/${height}`
     const reply = await (height === 'latest'
       ? this.#getLatest({ path }, (body) => (body as Partial<BlockJson>).height, call)
@@ -135,7 +142,7 @@ export class ReadClient {
 
   /** One page of the namespaces in the blocks that the nodes retain, with their message counts. */
   async namespaces(query: NamespaceQuery & Cancellable = {}): Promise<NamespaceList> {
-    requireKnownOptions('namespaces', query, { prefix: true, after: true, limit: true, signal: true })
+    checkCall('namespaces', query, 'prefix', 'after', 'limit')
     return listNamespaces(withSignal(this.#context, query), query)
   }
 
@@ -147,12 +154,13 @@ export class ReadClient {
   }
 
   /** The namespaces of the token's account, and its quota and balance on the first node that answers. */
-  account(call?: Cancellable): Promise<AccountReply> {
-    return this.#get<AccountReply>('/v1/account', 'read', call)
+  async account(call?: Cancellable): Promise<AccountReply> {
+    return this.#get<AccountReply>('/v1/account', 'read', checkCall('account', call))
   }
 
   /** A node's pending messages, oldest first. */
   async pool(limit: number, call?: Cancellable): Promise<PoolReply> {
+    checkCall('pool', call)
     return poolFromJson(await this.#get<PoolJson>(`/v1/pool?limit=${limitText(limit)}`, 'messages', call))
   }
 
@@ -162,14 +170,9 @@ export class ReadClient {
    *  @throws as `proof` */
   async message(
     id: string,
-    {
-      height,
-      withData = false,
-      signal,
-      ...others
-    }: { readonly height?: number | undefined; readonly withData?: boolean } & Cancellable = {},
+    options: { readonly height?: number | undefined; readonly withData?: boolean } & Cancellable = {},
   ): Promise<(MessageState & Partial<LogMessage>) | undefined> {
-    requireKnownOptions('message', others, {})
+    const { height, withData = false, signal } = checkCall('message', options, 'height', 'withData')
     const query = [...(height === undefined ? [] : [`height=${height}`]), ...(withData ? ['data=true'] : [])]
     const reply = await this.#getState(
       `/v1/messages/${id}${query.length === 0 ? '' : `?${query.join('&')}`}`,
@@ -196,7 +199,7 @@ export class ReadClient {
    *  position in that block instead of the latest. `VerifiedClient` verifies such proofs.
    *  @throws ClientError `busy` if the nodes lack it and are still catching up after `catchUpTimeoutMs`. */
   async proof(id: string, options: MessageProofOptions & Cancellable = {}): Promise<unknown> {
-    requireKnownOptions('proof', options, { withTrie: true, height: true, signal: true })
+    checkCall('proof', options, 'withTrie', 'height')
     return this.#proofIn(await this.#findInChain(messageProofPath(id, options), options), options)
   }
 
@@ -206,45 +209,46 @@ export class ReadClient {
     namespace: string,
     range: { readonly from: number; readonly limit?: number } & Cancellable,
   ): Promise<unknown> {
-    requireKnownOptions('namespaceProof', range, { from: true, limit: true, signal: true })
+    checkCall('namespaceProof', range, 'from', 'limit')
     return this.#getProof(namespacePaths(nameOf(namespace), range), range)
   }
 
   /** Like `namespaceProof`, but jumps over blocks where the chain has protocol 4. It ends at `to` or earlier, and only
    *  `verifySpans` accepts it. */
   async spanProof(namespace: string, range: SpanRange & Cancellable): Promise<unknown> {
-    requireKnownOptions('spanProof', range, { from: true, to: true, signal: true })
+    checkCall('spanProof', range, 'from', 'to')
     return this.#getProof({ path: spansPath(nameOf(namespace), range) }, range)
   }
 
   /** Like `spanProof`, for up to 32 names, in which a final `*` matches any rest. Only `verifySelection` accepts it.
    *  @throws RangeError for an invalid list. */
   async selectionProof(namespaces: readonly string[], range: SpanRange & Cancellable): Promise<unknown> {
-    requireKnownOptions('selectionProof', range, { from: true, to: true, signal: true })
+    checkCall('selectionProof', range, 'from', 'to')
     return this.#getProof(selectionPaths(textsOf(selectionOf(unescapePatterns(namespaces))), range), range)
   }
 
   /** Proof that a key (hex) is present in or absent from the trie, after a given block or the latest. */
-  trieProof(
-    key: string,
-    { height, signal }: { readonly height?: number } & Cancellable = {},
-  ): Promise<unknown> {
-    return this.#getTrieProof(`/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`, {
-      height,
-      signal,
-    })
+  async trieProof(key: string, options: { readonly height?: number } & Cancellable = {}): Promise<unknown> {
+    const { height } = checkCall('trieProof', options, 'height')
+    return this.#getTrieProof(
+      `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`,
+      options,
+    )
   }
 
   /** Proof that a key's data (the key in hex) is present in or absent from the blocks starting at `from`. Use it when a
    *  chain is too long for one absence proof. It may end before `to`. */
-  trieRangeProof(key: string, range: TrieRange & Cancellable): Promise<unknown> {
+  async trieRangeProof(key: string, range: TrieRange & Cancellable): Promise<unknown> {
+    checkCall('trieRangeProof', range, 'from', 'to', 'height')
     return this.#getTrieProof(trieRangePath(key, range), range)
   }
 
   /** Consecutive headers starting at `from`, with the last one's finalization. Undefined if block `from` is not
    *  final. */
-  headerChain(range: { readonly from: number; readonly limit?: number } & Cancellable): Promise<unknown> {
-    return this.#getProof({ path: headersPath(range) }, range)
+  async headerChain(
+    range: { readonly from: number; readonly limit?: number } & Cancellable,
+  ): Promise<unknown> {
+    return this.#getProof({ path: headersPath(range) }, checkCall('headerChain', range, 'from', 'limit'))
   }
 
   /** Evidence of double-signing: one proof per offending validator.
@@ -252,6 +256,7 @@ export class ReadClient {
   async evidence(
     call?: Cancellable,
   ): Promise<readonly { readonly validator: number; readonly proof: unknown }[]> {
+    checkCall('evidence', call)
     const evidenceIn = (reply: Reply) =>
       bodyOf<{ evidence: { validator: number; proof: unknown }[] }>(reply, 'evidence').evidence
     const evidence = evidenceIn(
@@ -264,18 +269,22 @@ export class ReadClient {
 
   /** The validator set at a height, at most two above the latest final block (default: the next height). Undefined if
    *  the node has not reached it. */
-  async validators({
-    height,
-    signal,
-  }: { readonly height?: number } & Cancellable = {}): Promise<ValidatorsReply | undefined> {
+  async validators(
+    options: { readonly height?: number } & Cancellable = {},
+  ): Promise<ValidatorsReply | undefined> {
+    const { height, signal } = checkCall('validators', options, 'height')
     const path = `/v1/validators${height === undefined ? '' : `?height=${height}`}`
     return this.#getIfThere({ path }, 'validators', { signal })
   }
 
   /** Validators' attestations that a block is final, for Ethereum contracts; undefined if it is not final.
    *  `diseq/ethereum` turns them into calldata. */
-  attestations(height: number, call?: Cancellable): Promise<AttestationsReply | undefined> {
-    return this.#getIfThere({ path: `/v1/attestations/${height}` }, 'attestations', call)
+  async attestations(height: number, call?: Cancellable): Promise<AttestationsReply | undefined> {
+    return this.#getIfThere(
+      { path: `/v1/attestations/${height}` },
+      'attestations',
+      checkCall('attestations', call),
+    )
   }
 
   /** Validators' attestations of a namespace's complete contents in the blocks starting at `from`, for Ethereum
@@ -283,13 +292,13 @@ export class ReadClient {
    *  @throws ClientError `busy` if no node has that block, and the one that is furthest ahead is not ready. */
   async rangeAttestations(
     namespace: string,
-    {
-      from,
-      to,
-      isLong,
-      signal,
-    }: { readonly from: number; readonly to?: number | undefined; readonly isLong?: boolean } & Cancellable,
+    range: {
+      readonly from: number
+      readonly to?: number | undefined
+      readonly isLong?: boolean
+    } & Cancellable,
   ): Promise<RangeAttestationsReply | undefined> {
+    const { from, to, isLong, signal } = checkCall('rangeAttestations', range, 'from', 'to', 'isLong')
     const end = to === undefined ? '' : `&to=${to}`
     const path = `/v1/attestations?namespace=${encodeURIComponent(namespace)}&from=${from}${end}${isLong ? '&long=true' : ''}`
     return readRange(withSignal(this.#context, { signal }), { path, from })
@@ -297,24 +306,23 @@ export class ReadClient {
 
   /** Signed attester lists above height `after`, with which Ethereum contracts track the validator set. The reply
    *  has `newest` only if a ready node has the latest block. */
-  async attesters({
-    after = 0,
-    signal,
-  }: { readonly after?: number } & Cancellable = {}): Promise<AttestersReply> {
+  async attesters(options: { readonly after?: number } & Cancellable = {}): Promise<AttestersReply> {
+    const { after = 0, signal } = checkCall('attesters', options, 'after')
     return (await readAttesters(withSignal(this.#context, { signal }), after)).page
   }
 
   /** Unverified proof of all validator set changes in blocks above `after`; undefined if there are none. Pass it to
    *  `verifySets` before verifying proofs that do not include these changes.
    *  @throws as `proof` */
-  async setChain({ after = 0, signal }: { readonly after?: number } & Cancellable = {}): Promise<unknown> {
+  async setChain(options: { readonly after?: number } & Cancellable = {}): Promise<unknown> {
+    const { after = 0, signal } = checkCall('setChain', options, 'after')
     const reply = await this.#findInChain(setsPath(after), { signal })
     return reply.status === 404 ? undefined : bodyOf(reply)
   }
 
   /** The node's genesis file. Do not trust it without an independent check: a node could forge one. */
-  genesis(call?: Cancellable): Promise<unknown> {
-    return this.#get('/v1/genesis', 'chainId', call)
+  async genesis(call?: Cancellable): Promise<unknown> {
+    return this.#get('/v1/genesis', 'chainId', checkCall('genesis', call))
   }
 
   async #get<T>(path: string, field: string, call: Cancellable | undefined): Promise<T> {

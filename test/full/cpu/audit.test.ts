@@ -51,7 +51,9 @@ const files = {
 function audit(changed: Partial<Record<keyof typeof files, string | Buffer>> = {}, ...args: string[]) {
   for (const [name, content] of Object.entries({ ...files, ...changed }))
     writeFileSync(join(folder, name), content)
-  const inputs = ['genesis', 'senders', 'checkpoint'].flatMap((name) => [`--${name}`, name])
+  const inputs = ['genesis', 'senders', 'checkpoint'].flatMap((name) =>
+    args.includes(`--${name}`) ? [] : [`--${name}`, name],
+  )
   const command = [pythonVerifier, 'audit', '--namespace', 'audit', ...inputs, ...args, 'export']
   return spawnSync('python3', command, { cwd: folder, encoding: 'utf8' })
 }

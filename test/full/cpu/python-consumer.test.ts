@@ -33,6 +33,7 @@ omitting.lie = (text) =>
 const fetch = fetchOf({
   'http://good': shortPages(new ChainNode(chain)),
   'http://omitting': omitting,
+  'http://lagging': new ChainNode(await chainOf([['log'], ['log']])),
   'http://pruned': Object.assign(new ChainNode(chain), { first: 7 }),
   'http://forged': shortPages(new ChainNode(await chainOf(Array(7).fill(['log'])))),
 })
@@ -46,7 +47,8 @@ const server = createServer(async ({ url, headers }, response) => {
   if (url.startsWith('/junk')) return response.end('{"type":[],"links":1}')
   if (url.startsWith('/locked') && headers.authorization !== `Basic ${btoa('ann:p@ss')}`)
     return response.writeHead(401).end()
-  const reply = await fetch(`http:/${url.replace(/^\/(locked|older|late|boasting)/, '/good')}`)
+  const path = url.replace(/^\/(locked|older|late|boasting|balanced(?=\/v1\/messages))/, '/good')
+  const reply = await fetch(`http:/${path.replace('/balanced', '/lagging')}`)
   if (url.startsWith('/older')) reply.headers.delete('diseq-final-height')
   response.writeHead(reply.status, Object.fromEntries(reply.headers)).end(await reply.text())
 }).listen(0, '127.0.0.1')
@@ -97,19 +99,22 @@ test('Python yields the same items and cursors, from the start and from every cu
   }
 })
 
-test('a Python consumer loses no item to a timeout, a cancellation or a signal', {
-  skip: lacksPythonClient(),
-}, async (t) => {
-  const env = {
-    ...childEnvironment,
-    PYTHONPATH: pythonFolder,
-    GENESIS: join(scratch, 'genesis'),
-    SERVER: urlOf(''),
-  }
-  const program = join(pythonFolder, 'tests/interrupted_readers.py')
-  const { code, err } = await runProgram(t, clientPython() as string, ['-B', program], { env })
-  assert.equal(code, 0, err)
-})
+for (const [name, title] of [
+  ['interrupted_readers', 'loses no item to a timeout, a cancellation or a signal'],
+  ['bounded_readers', 'ends where its period or its own writes say, and rereads its list of senders'],
+])
+  test(`a Python consumer ${title}`, { skip: lacksPythonClient() }, async (t) => {
+    const env = {
+      ...childEnvironment,
+      PYTHONPATH: pythonFolder,
+      GENESIS: join(scratch, 'genesis'),
+      SERVER: urlOf(''),
+      SENDERS: sendersText,
+    }
+    const program = join(pythonFolder, `tests/${name}.py`)
+    const { code, err } = await runProgram(t, clientPython() as string, ['-B', program], { env })
+    assert.equal(code, 0, err)
+  })
 
 test('Python starts at the same block for a time, also before or after a checkpoint', { skip }, async (t) => {
   const items = await expected()
@@ -159,10 +164,11 @@ test('Python says when it has caught up: after the latest block, after a restart
   assert.deepEqual(await untilCaughtUp('older'), [...items.map(({ lag: _, ...item }) => item), items.at(-1)])
 })
 
-test('Python says which value of a repeated option it uses', { skip }, async (t) => {
-  const { items, err } = await follow(t, ['good', 'good'], '--to', '3', '--namespace', 'log')
-  assert.equal(items.at(-1).height, 3)
-  assert.equal(err, 'diseq-verify: --to is given more than once; the last value is used\n')
+test('Python refuses an option that is repeated with another value', { skip }, async (t) => {
+  assert.equal((await follow(t, ['good', 'good'], '--to', '7', '--namespace', 'log')).code, 0)
+  const { code, out, err } = await follow(t, ['good'], '--to', '3')
+  assert.deepEqual([code, out], [2, ''])
+  assert.match(err, /--to is given more than once/)
 })
 
 test('Python leaves nodes that are frozen, omit a message, send junk or have pruned', { skip }, async (t) => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
+import { LightClient } from '../../../src/client/consumer/index.ts'
 import { exampleGenesisText } from '../../../src/home/examples.ts'
 import {
   Client,
@@ -42,6 +43,33 @@ test('an unknown option throws, unless it is undefined', async () => {
       name: 'TypeError',
       message: new RegExp(`no option "${name}"`),
     })
+})
+
+test('every method of the clients refuses an unknown option', async () => {
+  const fetch = () => assert.fail('a request was made')
+  const options = { nodes: ['http://a'], fetch, trust: trustGenesis(exampleGenesisText()).value }
+  const message = { data: Uint8Array.of(1) }
+  /** The arguments before the options, where those are not a name. */
+  const firstArguments = {
+    send: [message],
+    sendMany: [[[message]]],
+    sign: [message, {}],
+    group: [['a']],
+    selectionProof: [['a']],
+  }
+  const withOptionsOnly =
+    /^(status|peers|stream|namespaces|usage|account|headerChain|evidence|validators|attesters|setChain|genesis|flush|headers|expiry|updateTrust|nextHeaders|crossCheck)$/
+  for (const client of [new Client(options), new VerifiedClient(options), new LightClient(options)])
+    for (let own = Object.getPrototypeOf(client); own !== Object.prototype; own = Object.getPrototypeOf(own))
+      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(own))) {
+        if (typeof value !== 'function' || /^(constructor|follow)/.test(name)) continue
+        const first = firstArguments[name] ?? (withOptionsOnly.test(name) ? [] : ['a'])
+        const call = async () => {
+          const result = client[name](...first, { misspelled: 1 })
+          await (result.next?.() ?? result)
+        }
+        await assert.rejects(call, /^TypeError: .* has no option "misspelled"/, name)
+      }
 })
 
 test("a connection's options suit the other clients", async () => {
