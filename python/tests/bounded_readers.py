@@ -37,6 +37,11 @@ class BoundedReaders(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, 'either'):
             client.consume('log', until=ENTRIES[0].time, last=3)
 
+    @mock.patch('diseq._verifier.consumer.Consumer.last_before_until', mock.AsyncMock(return_value=7))
+    def test_a_period_fails_if_a_rollback_has_given_its_heights_to_later_blocks(self) -> None:
+        items = client_of('good').consume('log', until=ENTRIES[-1].time)
+        self.assertRaisesRegex(diseq.Error, 'no longer before the end of the period', list, items)
+
     def test_an_edit_of_the_senders_applies_to_the_next_page_and_an_invalid_one_stops_the_consumer(self) -> None:
         def accepted_after(edited: str) -> list[int]:
             with tempfile.TemporaryDirectory() as folder:

@@ -37,6 +37,9 @@ def check_vectors(path, verify=verify):
         compact = json.dumps(vector['proof'], ensure_ascii=False, separators=(',', ':'))
         try:
             proven = verify(bases[vector.get('basis', 'genesis')], vector.get('text', compact))
+            # The verdict of a range also repeats the proof's namespace and its headers' times.
+            if 'times' in proven:
+                proven = {name: value for name, value in proven.items() if name not in ('namespace', 'times')}
             if not vector['valid'] or proven != vector['proves']:
                 wrong.append('%s: accepted, proving %s' % (vector['name'], proven))
         except Refused as refusal:

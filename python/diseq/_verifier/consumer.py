@@ -221,6 +221,9 @@ class Consumer:
             awaited = min((each.awaited_height for each in self.failover.nodes if each.awaited_height is not None), default=0)
             lag = max(page.lag, awaited - (self.start - 1))
             return await self.read_page() if lag == self.lag else page._replace(lag=lag)
+        # The height that ends a period is known before its blocks are read, and a rollback gives such heights to later blocks.
+        why = 'block %d is no longer before the end of the period, as after a rollback' % page.blocks[-1].height
+        demand(self.until is None or page.blocks[-1].time < self.until, 'other-history', why)
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
         end, have_all_been_asked = page.blocks[-1].height, self.highest is not None or self.failover.is_live

@@ -21,7 +21,7 @@ Entry = namedtuple('Entry', 'index encoded message')
 def verify_namespace(trust, proof):
     demand(proof.get('type') == NAMESPACE_PROOF, 'other-type')
     blocks = read_blocks(trust, proof)
-    return {**range_of(trust, blocks), 'messages': [ids_of(block) for block in blocks]}
+    return {'namespace': proof['namespace'], **range_of(trust, blocks), 'messages': [ids_of(block) for block in blocks]}
 
 
 def verify_selection(trust, proof):
@@ -35,7 +35,7 @@ def verify_selection(trust, proof):
 
 
 def range_of(trust, blocks):
-    return {'from': blocks[0].height, 'to': blocks[-1].height, **untied(trust, blocks[-1].height)}
+    return {'from': blocks[0].height, 'to': blocks[-1].height, 'times': [blocks[0].time, blocks[-1].time], **untied(trust, blocks[-1].height)}
 
 
 def ids_of(block):

@@ -167,7 +167,7 @@ def verify_spans(trust, text):
     def verifier(known, proof):
         blocks = read_blocks(known, proof)
         shown = [{'height': each.height, 'time': each.time, 'messages': ids_of(each)} for each in blocks if each.messages]
-        return {**range_of(known, blocks), 'blocks': shown}
+        return {'namespace': proof['namespace'], **range_of(known, blocks), 'blocks': shown}
 
     return verify(trust, text, {SPAN_PROOF: verifier})
 

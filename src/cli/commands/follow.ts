@@ -9,6 +9,7 @@ import {
   toBase64,
 } from '../../client/index.ts'
 import { ForkError } from '../../client/consumer/index.ts'
+import { requireBefore } from '../../client/consumer/until.ts'
 import { replaceFileSync } from '../../storage/whole-file.ts'
 import { plainHex } from '../../home/text.ts'
 import {
@@ -229,14 +230,14 @@ async function untilAsHeight(
 
 async function followAsConsumer(options: Options, roots: TrustRoots, reader: Reader): Promise<void> {
   const genesis = roots.genesisFile
-  const { checkpoint, cursor, selected, since = 0, to = Infinity } = options
+  const { checkpoint, cursor, selected, since = 0, until, to = Infinity } = options
   if (options.senders !== undefined && selected === undefined)
     throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
   if (to !== 'latest' && to !== Infinity)
     await reachOf(httpOf(reader.nodes, reader.signal, roots.at().genesis.hash), to, reader.terminal)
   const from = options.from === 'oldest' ? await oldestHeight(options, reader) : (options.from ?? 0)
   await followLight({
-    ...{ ...reader, genesis, checkpoint, cursor, selected, from, since, to },
+    ...{ ...reader, genesis, checkpoint, cursor, selected, from, since, to, until },
     ...{ json: options.json === true, items: options.items === true },
     onLatest: (height) => noteEmptyRange(from, height, reader.terminal),
   })
@@ -262,6 +263,7 @@ async function printMessages(options: Options, roots: TrustRoots | undefined, re
   let left = reader.count
   let isEmpty = true
   for await (const block of blocks) {
+    requireBefore(options.until, block, reader.nodes.join(' or '))
     trust ??= await trustOfNode(client, roots?.at().genesis.hash ?? block.genesisHash)
     filter.reload()
     for (const message of block.messages) {

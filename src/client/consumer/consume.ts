@@ -21,7 +21,7 @@ import { cursorSince, firstPosition } from './start.ts'
 import { type FollowerOptions, followerOptionNames } from './options.ts'
 import { type Page, stepsAfter } from './pages.ts'
 import { typoWarnings } from './typos.ts'
-import { firstBlockAt } from './until.ts'
+import { firstBlockAt, requireBefore } from './until.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
   /** The namespace to read. Write a `*` or a comma in its name as `[*]` or `[,]`. */
@@ -171,15 +171,18 @@ export function consume(options: ConsumeOptions | SelectionOptions): AsyncGenera
 async function* readItems(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
   requireKnownOptions('consume', options, optionNames)
   const { nodes, signal } = options
-  const to = await lastBlockOf(options)
-  const isWhole = yield* readUntilAborted({ ...options, to })
+  const until = timeOf(options.until ?? undefined, 'until')
+  const to = await lastBlockOf(options, until)
+  const isWhole = yield* readUntilAborted({ ...options, to }, until)
   if (!isWhole && to !== Infinity) throw cancelled(parseNode(nodes[0] ?? '').url, signal)
 }
 
 /** The option `to`, or the height that `until` stands for. @throws RangeError, ClientError */
-async function lastBlockOf(options: ConsumeOptions | SelectionOptions): Promise<number | 'latest'> {
+async function lastBlockOf(
+  options: ConsumeOptions | SelectionOptions,
+  until: number | undefined,
+): Promise<number | 'latest'> {
   const { to } = options
-  const until = timeOf(options.until, 'until')
   if (until === undefined) return to ?? Infinity
   if (to !== undefined) throw new RangeError('until: give either this option or to')
   if (until < (timeOf(options.since) ?? 0)) throw new RangeError('until: it is before since')
@@ -187,7 +190,10 @@ async function lastBlockOf(options: ConsumeOptions | SelectionOptions): Promise<
 }
 
 /** @returns whether it has read the whole range. */
-async function* readUntilAborted(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, boolean> {
+async function* readUntilAborted(
+  options: ConsumeOptions | SelectionOptions,
+  until: number | undefined,
+): AsyncGenerator<Item, boolean> {
   const { trust, from = 1, to = Infinity, signal } = options
   const subject = subjectOf(options)
   requireEnd(to)
@@ -208,6 +214,7 @@ async function* readUntilAborted(options: ConsumeOptions | SelectionOptions): As
       if (isFirst) warnOfTypos(cursor, page, options)
       isFirst = false
       if (page !== undefined) {
+        requireBefore(until, page.last, page.servedBy)
         options.onTrust?.(page.trust)
         cursor = cursorSince(cursor, page)
         for (const item of itemsOf(page, cursor, senders())) {

@@ -36,6 +36,18 @@ export async function firstBlockAt(
   return found
 }
 
+/** The height that ends a period is known before its blocks are read, and a rollback gives such heights to later blocks.
+ *  @param block one at or below that height. @throws ClientError `other-chain` */
+export function requireBefore(
+  until: number | undefined,
+  { height, time }: Pick<TrustedBlock, 'height' | 'time'>,
+  node: string,
+): void {
+  if (until === undefined || time < until) return
+  const sentence = `${node} has another history, as after a rollback: its block ${height} is no longer before the end of the period`
+  throw new ClientError('other-chain', sentence, { node })
+}
+
 async function search(context: CallContext, trust: Trust, time: number): Promise<TrustedBlock> {
   const { node, height: latest } = await provenLatest(context, anchorOf(trust), knownBlockOf(trust))
   // A checkpoint after that time is no anchor for the search.

@@ -81,7 +81,7 @@ function askPage(coverage: Coverage, options: UsageOptions, after?: string): Pro
   const query = new URLSearchParams(
     unescapePatterns(namespaces).map((name): [string, string] => ['namespace', name]),
   )
-  const rest = { since: timeOf(since), until: timeOf(until, 'until'), from, to, after }
+  const rest = { since: timeOf(since), until: timeOf(until ?? undefined, 'until'), from, to, after }
   for (const [name, value] of Object.entries(rest)) if (value !== undefined) query.set(name, String(value))
   return coverage.first(
     async (context) => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { formatTime } from '../../../src/cli/format.ts'
 import { Client } from '../../../src/client/index.ts'
 import { connect } from '../../../src/client/connect/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'
@@ -227,6 +228,20 @@ test('an audit proves both ends of a period, and names what is wrong with a file
   )
   assert.match(await audit(JSON.stringify(JSON.parse(exported), null, 2)), /^1 none .*one proof per line/)
   assert.match(await audit(Buffer.from(exported, 'utf16le')), /^1 none .*byte order mark/)
+})
+
+test('both verifiers name the namespace and the times that a proof covers', {
+  skip: lacksPython(),
+}, async (t) => {
+  const { out } = await run(t, 'honest', ['proof', '--namespace', 'quiet', '--height', '2', '--blocks', '3'])
+  writeFileSync(file('proof'), out)
+  const times = [await timeOf(2), await timeOf(4)].map(Date.parse)
+  const own = await diseq(['verify', ...genesis, file('proof')])
+  assert.match(own.out, new RegExp(`^namespace +quiet\\nperiod +${times.map(formatTime).join(' to ')}$`, 'm'))
+  const python = JSON.parse(
+    (await runProgram(t, 'python3', ['-B', pythonVerifier, genesis[1], file('proof')])).out,
+  )
+  assert.deepEqual([python.namespace, python.from, python.to, python.times], ['quiet', 2, 4, times])
 })
 
 test('both verifiers refuse an oversized proof without reading all of it', {

@@ -120,6 +120,7 @@ function messageLines(proven: ProvenSpans | ProvenSelection, trust: Trust): stri
     isSelection
       ? ['namespaces', formatText(JSON.stringify(proven.namespaces))]
       : ['namespace', formatText(proven.namespace)],
+    ['period', `${formatTime((headers[0] ?? proven.block).header.time)} to ${formatTime(proven.block.time)}`],
     ...blockRows(proven.block, trust),
   ]
   const listed = messages
