@@ -1,8 +1,11 @@
 // The nodes of a command that reads the chain, and what it says when they may lack part of it.
 import type { Option } from 'commander'
+import { knownBlockOf } from '../client/consumer/cursor.ts'
+import { anchorOf, provenLatest } from '../client/consumer/heights.ts'
 import { type CallContext, callContextOf } from '../client/core/options.ts'
 import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
 import { ClientError, type ClientOptions } from '../client/index.ts'
+import type { Trust } from '../proofs/index.ts'
 import { nodeAddress, nodeOption } from './command.ts'
 import { formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'
@@ -48,9 +51,16 @@ export async function bestNodeOf(nodes: readonly string[]): Promise<string> {
   return only !== undefined && other === undefined ? only : highestOf(await survey(httpOf(nodes))).node
 }
 
-/** The latest block, with a note for each reason to doubt it. @throws as `latestOf` */
-export async function findLatest(http: CallContext, terminal: Terminal, known?: KnownBlock): Promise<Latest> {
-  return noteDoubts(await latestOf(http, known), terminal)
+/** The latest block, with a note for each reason to doubt it. With `trust`, only a proven height counts.
+ *  @throws as `latestOf` */
+export async function findLatest(
+  http: CallContext,
+  terminal: Terminal,
+  trust?: Trust,
+  known: KnownBlock | undefined = trust && knownBlockOf(trust),
+): Promise<Latest> {
+  const latest = await (trust ? provenLatest(http, anchorOf(trust), known) : latestOf(http, known))
+  return noteDoubts(latest, terminal)
 }
 
 export function noteDoubts(latest: Latest, terminal: Terminal): Latest {

@@ -22,7 +22,7 @@ import type { AttestOptions } from './attest/output.ts'
 import { creationOf, print, requireThreshold } from './attest/output.ts'
 import { whyNotFinal } from './proof.ts'
 
-type Given = Omit<AttestOptions, 'node'> & NodesOption & { readonly roots: TrustRoots | undefined }
+type Given = Omit<AttestOptions, 'node' | 'nodes'> & NodesOption & { readonly roots: TrustRoots | undefined }
 
 const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
@@ -109,9 +109,10 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
   if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
   if (after !== undefined && given.genesis === undefined && nodesOf(given).length > 1)
     throw new UsageError('--after with several nodes requires --genesis, to verify what they report')
-  const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
+  const node = await bestNodeOf(nodesOf(given))
+  const options = { ...given, node, nodes: [...new Set([node, ...nodesOf(given)])] }
   // Not retried, because it prints the available calls even if it then fails.
-  if (after !== undefined) return printChanges(after, options, { nodes: nodesOf(given), roots: given.roots })
+  if (after !== undefined) return printChanges(after, options, given.roots)
   return retryWhileLagging(options.node, options.terminal, async () => {
     if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
     if (record !== undefined) return printRecord(record, options)

@@ -27,7 +27,9 @@ async function printBlock(height: number | 'latest', options: Options, { termina
   const roots = trustRootsOf(options, terminal)
   const genesisHash = roots?.at().genesis.hash
   const nodes =
-    height === 'latest' ? (await findLatest(httpOf(given, undefined, genesisHash), terminal)).nodes : given
+    height === 'latest'
+      ? (await findLatest(httpOf(given, undefined, genesisHash), terminal, roots?.at())).nodes
+      : given
   const client = new Client({ nodes, genesisHash })
   const sent = await client.block(height)
   const block =

@@ -28,8 +28,12 @@ export function addCheckpointCommand(program: Command, context: Context): void {
 async function printCheckpoint(options: Options, { terminal }: Context): Promise<void> {
   const nodes = nodesOf(options)
   const trust = trustRootsOf(options, terminal)?.at()
-  const { node, status } = await findLatest(httpOf(nodes, undefined, trust?.genesis.hash), terminal)
-  const checkpoint = await (trust ? provenAt(status.finalHeight, trust, nodes) : reportedBy(node, status))
+  const { node, height, status } = await findLatest(
+    httpOf(nodes, undefined, trust?.genesis.hash),
+    terminal,
+    trust,
+  )
+  const checkpoint = await (trust ? provenAt(height, trust, nodes) : reportedBy(node, status))
   // Always JSON, because the output is a file for others to use.
   terminal.print(JSON.stringify(checkpoint))
   const source = nodes.length === 1 ? 'your node' : node
@@ -50,10 +54,6 @@ async function reportedBy(node: string, status: NodeStatus): Promise<CheckpointJ
 async function provenAt(height: number, trust: Trust, nodes: readonly string[]): Promise<CheckpointJson> {
   const anchor = anchorOf(trust).block
   if (height === anchor.height) return checkpointAt(trust, anchor)
-  if (height < anchor.height)
-    throw new Failure(
-      `the nodes have blocks up to ${height}, but the home's checkpoint is at ${anchor.height}`,
-    )
   const client = new VerifiedClient({ nodes, trust })
   const proven = await client.headers({ from: height, to: height })
   if (proven === undefined) throw new Failure(`block ${height}: no node proves that it is final`)

@@ -28,7 +28,7 @@ import type { Terminal } from '../terminal.ts'
 import { asciiJson } from '../format.ts'
 import { untilOption } from '../periods.ts'
 import { genesisOption, type RootOptions, trustRootsOf } from '../trust-roots.ts'
-import { checkedProof, checkedSets, needsSets } from './proof/checked.ts'
+import { checkerOf, checkSets, needsSets } from './proof/checked.ts'
 import { type ExportOptions, exportNamespace, namespaceProofOf } from './proof/export.ts'
 
 interface Options extends CommonOptions, ExportOptions {
@@ -51,8 +51,6 @@ export function addProofCommand(program: Command, context: Context): void {
     blocks: ['namespace', 'namespaces', 'headers'],
     spans: ['namespace', 'namespaces'],
     checkpoint: ['spans', 'from', 'to', 'since', 'until'],
-    since: ['namespace', 'namespaces'],
-    until: ['namespace', 'namespaces'],
     from: ['key', 'namespace', 'namespaces'],
     to: ['from', 'namespace', 'namespaces'],
   })
@@ -126,15 +124,21 @@ async function printProof(id: string | undefined, options: Options, { terminal }
   const { selected, key, evidence, headers, sets } = options
   if ([id, selected, key, evidence, headers, sets].filter((each) => each !== undefined).length !== 1)
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
+  if (selected === undefined && (options.since ?? options.until) !== undefined)
+    throw new UsageError('--since and --until require --namespace')
   if (selected !== undefined && (options.from ?? options.to ?? options.since ?? options.until) !== undefined)
     return exportNamespace(selected, options, terminal)
   const nodes = await nodesFor(id, options, terminal)
   const proof = await fetchProof(id, options, nodes)
+  if (sets) {
+    const next = await checkSets(proof, options.height ?? 1, { nodes, roots: options.roots })
+    terminal.print(asciiJson(proof))
+    if (next !== undefined) fail(`this proof lacks later changes; fetch them with --height ${next}`)
+    return
+  }
   const from = (selected ?? headers) === undefined ? undefined : options.height
-  const printed = sets
-    ? await checkedSets(proof, options.height ?? 1, { nodes, roots: options.roots })
-    : checkedProof(proof, { selected, from, isAsked: (proven) => isAsked(proven, id, options) }, options)
-  terminal.print(asciiJson(printed))
+  const asked = { selected, from, isAsked: (proven: Proven) => isAsked(proven, id, options) }
+  terminal.print(asciiJson(checkerOf(options)(proof, asked)))
   const end = newestHeaderOf(proof)?.height ?? 0
   const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
   if ((selected ?? headers) !== undefined && end < wanted)

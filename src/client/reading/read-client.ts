@@ -352,11 +352,11 @@ export class ReadClient {
     return reply.status === 404 ? undefined : bodyOf<T>(reply, field)
   }
 
-  /** A message that is pending at one node may be final at another. */
+  /** A message that is pending or rejected at one node may be final at another. */
   async #getState(path: string, call: Cancellable): Promise<Reply> {
     const stateOf = ({ body }: Reply) => (body as Partial<MessageState> | null)?.state
     const reply = await this.#findInChain(path, call)
-    if (stateOf(reply) !== 'pending') return reply
+    if (reply.status === 404 || stateOf(reply) === 'final') return reply
     const { answers } = await askAll(withSignal(this.#context, call), async (context) =>
       context.node === reply.node ? reply : requestJson(context, { path }),
     )

@@ -204,4 +204,18 @@ export default [
     patch: { file: 'client/consumer/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
     killedBy: 'a node has one second to report more than a stale one',
   },
+  {
+    name: 'period-runs-through-rollback',
+    patch: { file: 'client/consumer/until.ts', from: '|| time < until', to: '|| time > 0' },
+    killedBy: 'a period yields no later message after a rollback',
+  },
+  {
+    name: 'one-node-rejects-final-message',
+    patch: {
+      file: 'client/reading/read-client.ts',
+      from: "stateOf(reply) === 'final'",
+      to: "stateOf(reply) !== 'pending'",
+    },
+    killedBy: 'a node cannot deny a final message that another proves',
+  },
 ] satisfies Mutant[]

@@ -42,11 +42,11 @@ export async function printCheck(list: Uint8Array, options: AttestOptions): Prom
 export async function printChanges(
   after: Uint8Array | number,
   options: AttestOptions,
-  { nodes, roots }: { readonly nodes: readonly string[]; readonly roots: TrustRoots | undefined },
+  roots: TrustRoots | undefined,
 ): Promise<void> {
-  const { node, terminal } = options
+  const { node, nodes, terminal } = options
   const { calls, isComplete, staleReason } = await attesterChanges({
-    nodes: [...new Set([node, ...nodes])],
+    nodes,
     trust: roots?.ofBlock(heightOfList(after) + 2) ?? (await trustOfGenesisAt(nodes)),
     after,
     catchUpTimeoutMs: catchUpMs,
@@ -70,9 +70,13 @@ function heightOfList(list: Uint8Array | number): number {
   return decoded.value.height
 }
 
-async function checked(flag: string, { node, genesis }: AttestOptions, list?: Uint8Array): Promise<Report> {
+async function checked(
+  flag: string,
+  { node, nodes, genesis }: AttestOptions,
+  list?: Uint8Array,
+): Promise<Report> {
   if (genesis === undefined) throw new UsageError(`${flag} requires --genesis`)
-  const found = await attesterList({ ...atOnce(node), trust: readTrust(genesis), list })
+  const found = await attesterList({ ...atOnce(...nodes), trust: readTrust(genesis), list })
   if (found === undefined) throw await noList(flag, node)
   return { ...found, absent: await absentOf(found, node) }
 }

@@ -8,7 +8,10 @@ import type { Terminal } from '../../terminal.ts'
 
 export interface AttestOptions extends CommonOptions {
   readonly terminal: Terminal
+  /** The node that is furthest ahead, by its own word. */
   readonly node: string
+  /** All nodes, that one first. Any of them can prove that the validators have changed. */
+  readonly nodes: readonly string[]
   readonly record?: number
   readonly recorded?: true
   readonly list?: Uint8Array
@@ -26,7 +29,7 @@ export interface AttestOptions extends CommonOptions {
 /** Prints the data in hex, or the whole result with `--json`. */
 export function print(
   result: { readonly data: Uint8Array },
-  { terminal, json }: Omit<AttestOptions, 'node'>,
+  { terminal, json }: Pick<AttestOptions, 'terminal' | 'json'>,
 ): void {
   terminal.print(json === true ? jsonOf(result) : hexOf(result.data))
 }

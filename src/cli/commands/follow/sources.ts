@@ -12,7 +12,7 @@ import type { Selected } from '../../namespaces.ts'
 import { findLatest, httpOf } from '../../read-nodes.ts'
 import type { Terminal } from '../../terminal.ts'
 import type { TrustRoots } from '../../trust-roots.ts'
-import { type PrintedBlock, provenTip, type Reader, verifiedBlocks } from './verified-blocks.ts'
+import { type PrintedBlock, type Reader, verifiedBlocks } from './verified-blocks.ts'
 
 export interface RangeOptions {
   readonly selected: Selected | undefined
@@ -46,10 +46,11 @@ export async function* provenBlocks(
   const { nodes, signal, terminal } = reader
   const isFromTip = (from ?? since ?? options.to) === undefined
   const trust = trustFor(options, roots, isFromTip ? Infinity : (from ?? 1), since)
-  const tip = isFromTip || to === 'latest' ? await provenTip(trustFor(options, roots), reader) : 0
+  const http = httpOf(nodes, signal, trust.genesis.hash)
+  const tip =
+    isFromTip || to === 'latest' ? (await findLatest(http, terminal, trustFor(options, roots))).height : 0
   // This also fails if no node responds, whereas a consumer would wait for one.
-  if (!isFromTip && to !== 'latest')
-    await reachOf(httpOf(nodes, signal, trust.genesis.hash), to === Infinity ? 0 : to, terminal)
+  if (!isFromTip && to !== 'latest') await reachOf(http, to === Infinity ? 0 : to, terminal)
   const range = { from: isFromTip ? tip + 1 : Math.max(1, from ?? 1), since, to: to === 'latest' ? tip : to }
   noteEmptyRange(range.from, range.to, terminal)
   yield* verifiedBlocks(trust, selected, range, reader)

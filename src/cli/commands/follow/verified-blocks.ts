@@ -1,13 +1,12 @@
 // The source of `diseq follow` when it has a genesis file: the same messages as a node's stream, but proven.
-import { knownBlockOf } from '../../../client/consumer/cursor.ts'
-import { anchorBefore, anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
+import { anchorBefore, anchorOf } from '../../../client/consumer/heights.ts'
 import { consume } from '../../../client/consumer/index.ts'
 import { followWholeBlocks } from '../../../client/consumer/whole-blocks.ts'
 import type { FollowedBlock } from '../../../client/index.ts'
 import type { Trust } from '../../../proofs/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Selected } from '../../namespaces.ts'
-import { httpOf, noteDoubts } from '../../read-nodes.ts'
+import { httpOf } from '../../read-nodes.ts'
 import type { Terminal } from '../../terminal.ts'
 
 export type PrintedBlock = Pick<FollowedBlock, 'height' | 'time' | 'messages' | 'genesisHash'>
@@ -22,12 +21,6 @@ interface Range {
   readonly from: number
   readonly since: number | undefined
   readonly to: number
-}
-
-/** The latest block that any node can prove. */
-export async function provenTip(trust: Trust, { nodes, signal, terminal }: Reader): Promise<number> {
-  const http = httpOf(nodes, signal, trust.genesis.hash)
-  return noteDoubts(await provenLatest(http, anchorOf(trust), knownBlockOf(trust)), terminal).height
 }
 
 /** Yields the selected messages of a range, or all. A block may come in several parts. */

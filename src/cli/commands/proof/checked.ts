@@ -5,6 +5,8 @@ import { newestHeaderOf } from '../../../proofs/attach-sets.ts'
 import {
   type Proven,
   type Trust,
+  type TrustedBlock,
+  trustedBlockOf,
   verifyHeaders,
   verifyNamespace,
   verifyProof,
@@ -37,18 +39,24 @@ export function needsSets({ bare, roots }: Manner): boolean {
   return bare !== true || roots !== undefined
 }
 
-/** @param proof fetched as `needsSets` says. @returns the proof to print. @throws Failure */
-export function checkedProof(proof: unknown, asked: Asked, { roots, spans, bare }: Manner): unknown {
-  if (roots === undefined) return proof
-  const { selected, from, isAsked } = asked
-  const trust = from === undefined ? roots.ofBlock(oldestHeightOf(proof)) : roots.at(from)
-  const verdict =
-    from === undefined ? verifyProof({ trust, proof }) : verifyRange({ trust, proof, from }, selected, spans)
-  if (!verdict.ok) throw refusal(roots, refusalMessages[verdict.reason])
-  if (from === undefined && !isAsked?.(verdict as Proven))
-    throw refusal(roots, 'it is not the one that was requested')
-  const { sets: _, ...rest } = proof as { readonly sets?: unknown }
-  return bare ? rest : proof
+/** Returns a function that takes a proof, fetched as `needsSets` says, and returns the one to print. Each range must
+ *  continue from the last block of the one before, which a rollback would replace. The function throws Failure. */
+export function checkerOf({ roots, spans, bare }: Manner): (proof: unknown, asked: Asked) => unknown {
+  if (roots === undefined) return (proof) => proof
+  let trusted: TrustedBlock | undefined
+  return (proof, { selected, from, isAsked }) => {
+    const trust = from === undefined ? roots.ofBlock(oldestHeightOf(proof)) : roots.at(from)
+    const verdict =
+      from === undefined
+        ? verifyProof({ trust, proof })
+        : verifyRange({ trust, proof, from, trusted }, selected, spans)
+    if (!verdict.ok) throw refusal(roots, refusalMessages[verdict.reason])
+    if (from === undefined && !isAsked?.(verdict as Proven))
+      throw refusal(roots, 'it is not the one that was requested')
+    if ('block' in verdict) trusted = trustedBlockOf(trust, verdict.block)
+    const { sets: _, ...rest } = proof as { readonly sets?: unknown }
+    return bare ? rest : proof
+  }
 }
 
 /** A message's proof may also have a later header, for the trie. */
@@ -56,19 +64,19 @@ function oldestHeightOf(proof: unknown): number {
   return newestHeaderOf({ ...Object(proof), trie: undefined })?.height ?? 0
 }
 
-/** The validator set changes in the blocks from `from` on. They follow from the set of that block, which is proven first.
- *  @returns the proof to print. @throws Failure, ClientError */
-export async function checkedSets(
+/** Checks the validator set changes in the blocks from `from` on. They follow from the set of that block, which is proven first.
+ *  @returns the height from which the nodes prove further changes, if they do. @throws Failure, ClientError */
+export async function checkSets(
   proof: unknown,
   from: number,
   { nodes, roots }: { readonly nodes: readonly string[]; readonly roots: TrustRoots | undefined },
-): Promise<unknown> {
-  if (roots === undefined) return proof
+): Promise<number | undefined> {
+  if (roots === undefined) return undefined
   const known = await new VerifiedClient({ ...atOnce(...nodes), trust: roots.at(from) }).updateTrust()
   const earlier = known.sets.filter((set) => set.from <= from)
   const verdict = verifySets({ trust: { ...known, sets: earlier }, proof })
   if (!verdict.ok) throw refusal(roots, refusalMessages[verdict.reason])
-  return proof
+  return verdict.trust.sets.length < known.sets.length ? verdict.trust.sets.at(-1)?.from : undefined
 }
 
 function refusal({ genesisFile }: TrustRoots, why: string): Failure {
@@ -78,7 +86,12 @@ function refusal({ genesisFile }: TrustRoots, why: string): Failure {
 }
 
 function verifyRange(
-  claim: { readonly trust: Trust; readonly proof: unknown; readonly from: number },
+  claim: {
+    readonly trust: Trust
+    readonly proof: unknown
+    readonly from: number
+    readonly trusted: TrustedBlock | undefined
+  },
   selected: Selected | undefined,
   spans = false,
 ) {

@@ -12,7 +12,7 @@ import { findLatest, httpOf, type NodesOption, nodesOf } from '../../read-nodes.
 import type { Terminal } from '../../terminal.ts'
 import type { TrustRoots } from '../../trust-roots.ts'
 import { unreadyHint } from '../../unready-notes.ts'
-import { checkedProof, needsSets } from './checked.ts'
+import { checkerOf, needsSets } from './checked.ts'
 
 export interface ExportOptions extends NodesOption {
   readonly roots: TrustRoots | undefined
@@ -39,7 +39,7 @@ export async function exportNamespace(
   const http = httpOf(nodesOf(options), undefined, roots?.at().genesis.hash)
   const { node, nodes, height, status } =
     to === 'latest'
-      ? await findLatest(http, terminal, { height: pinned, source: 'the checkpoint' })
+      ? await findLatest(http, terminal, roots?.at(), { height: pinned, source: 'the checkpoint' })
       : highestOf(await survey(http))
   const last = to === 'latest' ? height : to
   const hint = await unreadyHint(node, async () => status)
@@ -47,13 +47,14 @@ export async function exportNamespace(
     throw new Failure(`block ${Math.max(first, last)} is not final at ${node} yet${hint}`)
   const client = new Client({ nodes, withSets: needsSets(options) })
   terminal.endTornLine?.()
+  const checked = checkerOf(options)
   for (let from = first; from <= last; ) {
     // An audit needs the header of the checkpoint's block, so no jump may cover it.
     const stop = (spans || selected.namespaces) && from <= pinned ? Math.min(pinned, last) : last
     const proof = await namespaceProofOf(client, selected, { from, limit: stop - from + 1 }, options)
     const end = newestHeaderOf(proof)?.height ?? 0
     if (end < from) throw new Failure(`${node} has no block ${from}`)
-    terminal.print(asciiJson(checkedProof(proof, { selected, from }, options)))
+    terminal.print(asciiJson(checked(proof, { selected, from })))
     from = end + 1
   }
   terminal.note(`Exported block ${first} to block ${last}${hint}.`)
