@@ -45,12 +45,8 @@ export async function attesterChanges({
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
   let furthest = start
   for (const [trusted, calls] of ways) {
-    if (aim !== undefined && isThere(trusted, aim, kept)) {
-      const staleReason = await laterSetAfter(trusted.height, options, { signal })
-      return staleReason === undefined
-        ? { calls, isComplete: true }
-        : { calls, isComplete: false, staleReason }
-    }
+    if (aim !== undefined && isThere(trusted, aim, kept))
+      return { calls, ...(await completenessAt(trusted.height, options, { signal })) }
     if (trusted.height > furthest.height) furthest = trusted
     for (const next of [...kept].reverse()) {
       if (next.height <= trusted.height || ways.has(next)) continue
@@ -67,22 +63,21 @@ export async function attesterChanges({
   return { calls: ways.get(furthest) ?? [], ...incomplete }
 }
 
-/** A node can hide the lists of later validators, but not the changes that any node proves. Undefined if there is none after
- *  the list of block `height`, or if the caller has no genesis file. */
-async function laterSetAfter(
+/** A node can hide the lists of later validators, but not the changes that any node proves. So with a genesis file, the list
+ *  of block `height` is the latest only if there is no change after it. */
+async function completenessAt(
   height: number,
   { trust, ...options }: ClientOptions,
   call: Cancellable,
-): Promise<string | undefined> {
-  if (trust === undefined) return undefined
+): Promise<Omit<AttesterChanges, 'calls'>> {
+  if (trust === undefined) return { isComplete: true }
   const { sets } = await provenSets(trust, options, call)
   // The list of a block has the validators of the second block after it.
   const own = sets.findLastIndex(({ from }) => from <= height + 2)
   const changed = sets.find(({ powers }, at) => at > own && String(powers) !== String(sets[own]?.powers))
-  return (
-    changed &&
-    `the validators changed at block ${changed.from}, but the latest list that was offered is of block ${height}`
-  )
+  if (changed === undefined) return { isComplete: true }
+  const staleReason = `the validators changed at block ${changed.from}, but the latest list that was offered is of block ${height}`
+  return { isComplete: false, staleReason }
 }
 
 /** Whether a contract that trusts `trusted` is up to date. Matching `aim` is not enough, because the validator set may
