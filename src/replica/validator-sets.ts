@@ -289,7 +289,7 @@ export class ValidatorSets {
     this.#listeners.add(listener)
   }
 
-  /** Calls `listener` once a new set is known, two heights before an outgoing validator leaves `members`. */
+  /** Calls `listener` once a new set is known, and again when an outgoing validator leaves `members`, two heights later. */
   onSuccession(listener: () => void): void {
     this.#successionListeners.add(listener)
   }
@@ -352,7 +352,7 @@ export class ValidatorSets {
     const hasNewSet = this.#announcedSuccession !== this.succession.version
     this.#announcedSuccession = this.succession.version
     if (!isSame) for (const listener of this.#listeners) listener()
-    if (hasNewSet) for (const listener of this.#successionListeners) listener()
+    if (hasNewSet || !isSame) for (const listener of this.#successionListeners) listener()
   }
 }
 

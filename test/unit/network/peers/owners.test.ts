@@ -43,7 +43,10 @@ const tenMinutes = 600_000
 const token = `diseq_${'a'.repeat(43)}`
 
 /** Anna's closed node. Dan owns the listed peer `second`, and an account with a token and the peer `follower`. */
-function aNode(t: TestContext, { sets = new ValidatorSets(genesis), folder = tempDir(t), owner = dan } = {}) {
+function aNode(
+  t: TestContext,
+  { sets = new ValidatorSets(genesis), folder = tempDir(t), owner = dan, persistentPeers = [] } = {},
+) {
   const state = { nowMs: 1_000 * tenMinutes, final: 0, blockTime: 1_000 * tenMinutes }
   const nowMs = () => state.nowMs
   const handler = {
@@ -59,6 +62,7 @@ function aNode(t: TestContext, { sets = new ValidatorSets(genesis), folder = tem
   const incoming = new IncomingValidators(join(folder, 'incoming.json'), { genesis, sets, nowMs })
   const policy = {
     ...{ isPermissioned: true, isClosed: true, accounts, allowlist: [`${second}@${owner}`] },
+    persistentPeers,
     privatePeerIds: [second],
     incoming: () => [...incoming.open.keys()],
   }
@@ -107,6 +111,19 @@ test('owned entries end with the block that removes their owner, and a namesake 
   assert.deepEqual([rights(), changes, accounts.ofPeer(follower)], [ended, 1, undefined])
   sets.advance(2, withNamesake)
   assert.deepEqual([rights(), warnings()], [ended, []])
+})
+
+test("an outgoing validator's sentry relays until that validator's last block, unless it is denied", (t) => {
+  for (const denylist of [[], [dan]]) {
+    const { sets, access, rightOf } = aNode(t, { persistentPeers: [`/ip4/192.0.2.1/tcp/1/p2p/${second}`] })
+    access.update(undefined, denylist)
+    sets.advance(1, withoutDan)
+    assert.equal(rightOf(second), denylist.length === 0 ? 'reads' : 'refused')
+    const stamps = [access.stamp]
+    sets.onSuccession(() => stamps.push(access.stamp))
+    sets.advance(2, withoutDan)
+    assert.deepEqual([rightOf(second), new Set(stamps).size], ['refused', 2])
+  }
 })
 
 test('owned entries follow a rotation from blocks, links and stored sets, and the denial of the latest keys', (t) => {
@@ -196,7 +213,7 @@ test("a removed validator's node serves its own peers and clients no messages, u
     return rights()
   }
   await watchOwnRemoval(home, replica, accounts)
-  const outgoing = ['refused', 'refused', 'not-ready']
+  const outgoing = ['connects', 'connects', 'not-ready']
   assert.deepEqual([rightsAfter(1, 4), rightsAfter(2, 5)], [admitted, outgoing])
   assert.equal(accounts.callerOf(`Bearer ${token}`).allows('monitoring'), true)
   assert.deepEqual(rightsAfter(3, 5 + tenMinutes), outgoing)
