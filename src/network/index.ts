@@ -20,6 +20,7 @@ export { outgoingGraceMs } from './peers/confirmation.ts'
 export {
   connectionsMax,
   defaultSettings,
+  type AnnouncedDenial,
   type Guards,
   type HeightWindow,
   type KnownPeer,

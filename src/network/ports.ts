@@ -138,8 +138,11 @@ interface ValidatorPeers {
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
 }
 
-/** By the peer id of a validator's node, the validators that it denies. */
-type Announcements = Readonly<Record<string, readonly ValidatorIndex[]>>
+/** A denied key of the registry, or a denied company by one of its keys, as in the denylist (protocol C11). */
+export type AnnouncedDenial = ValidatorIndex | `${ValidatorIndex}@company`
+
+/** By the peer id of a validator's node, what it denies. */
+type Announcements = Readonly<Record<string, readonly AnnouncedDenial[]>>
 
 /** The operator's peering policy. A peer in any list but the denylist is a listed peer (peers/access.ts). */
 export interface PeerPolicy {

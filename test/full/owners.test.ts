@@ -92,6 +92,7 @@ test("a company's entries follow its keys and end with it", async (t) => {
   await t.test('a node that denies nobody follows a denial by f + 1 voting power, and its end', async () => {
     await run(anna, 'access deny node2')
     await waitFor('Ben refuses the token', async () => (await tokenStatus()) === 401)
+    assert.deepEqual((await statusOf(ben)).deniedNames, ['node2'])
     await run(anna, 'access allow node2')
     await waitFor('Ben admits the token', async () => (await tokenStatus()) === 200)
   })

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Identify } from '@libp2p/identify'
 import type { ValidatorIndex } from '../../types/index.ts'
-import type { Guards } from '../ports.ts'
+import type { AnnouncedDenial, Guards } from '../ports.ts'
 
 /** @throws if this version of the library keeps the agent elsewhere. */
 export function announceGuards(
@@ -11,7 +11,7 @@ export function announceGuards(
   guards: () => Guards,
   version?: string,
   attests?: boolean,
-  denied: () => readonly ValidatorIndex[] = () => [],
+  denied: () => readonly AnnouncedDenial[] = () => [],
 ): void {
   const { host } = identify as { host?: { agentVersion?: string } }
   if (host?.agentVersion === undefined)
@@ -29,13 +29,20 @@ function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
   return `diseq/1${isPermissioned ? ' permissioned' : ''} ${stated}`
 }
 
-function denialsOf(denied: readonly ValidatorIndex[]): string {
-  return denied.length === 0 ? '' : ` denies/${denied.join()}`
+/** Companies have a word of their own, because release 0.9.0 reads only numbers after `denies/`. */
+function denialsOf(denied: readonly AnnouncedDenial[]): string {
+  const denies = denied.filter((each) => typeof each === 'number')
+  const expels = denied.flatMap((each) => (typeof each === 'string' ? Number.parseInt(each, 10) : []))
+  return Object.entries({ denies, expels })
+    .map(([word, indexes]) => (indexes.length === 0 ? '' : ` ${word}/${indexes.join()}`))
+    .join('')
 }
 
-/** The validators that a peer claims to deny. */
-export function denialsIn(agent = ''): ValidatorIndex[] {
-  return / denies\/(\d[\d,]{0,511})(?: |$)/.exec(agent)?.[1]?.match(/\d+/g)?.map(Number) ?? []
+/** The keys and the companies that a peer claims to deny. */
+export function denialsIn(agent = ''): AnnouncedDenial[] {
+  const indexesAfter = (word: string): ValidatorIndex[] =>
+    new RegExp(` ${word}/(\\d[\\d,]{0,511})(?: |$)`).exec(agent)?.[1]?.match(/\d+/g)?.map(Number) ?? []
+  return [...indexesAfter('denies'), ...indexesAfter('expels').map((index) => `${index}@company` as const)]
 }
 
 /** The release that a peer claims to run; null if it names none. */

@@ -20,7 +20,7 @@ import { announceGuards } from '../patches/user-agent.ts'
 import { sendWholePackets } from '../patches/whole-packets.ts'
 import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
-import type { Guards, Libp2pMetrics } from '../ports.ts'
+import type { AnnouncedDenial, Guards, Libp2pMetrics } from '../ports.ts'
 import { Listening } from './listening.ts'
 
 export interface NodeServices extends Record<string, unknown> {
@@ -41,7 +41,7 @@ export interface NodeOptions {
   readonly isHidden?: boolean
   /** Advertised in the node's user agent. */
   readonly guards?: () => Guards
-  readonly denied?: () => readonly number[]
+  readonly denied?: () => readonly AnnouncedDenial[]
   readonly version?: string | undefined
   readonly attests?: boolean | undefined
   /** Peers that are forwarded all gossip. */

@@ -21,7 +21,7 @@ export function permissionsStatus({
   network,
   sets,
 }: Sources): Pick<StatusView, 'permissioned' | 'allows' | 'deniedNames'> {
-  const deniedNames = network.access.deniedCompanies.flatMap(({ name }) => name || [])
+  const { deniedNames } = network.access
   const denials = deniedNames.length > 0 && { deniedNames }
   const permissions = network.permissions()
   if (permissions === undefined) return { permissioned: false, ...denials }

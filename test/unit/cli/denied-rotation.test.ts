@@ -22,6 +22,7 @@ import { encodeSignature, RequestBoard } from '../../../src/membership/board.ts'
 import { approve } from '../../../src/membership/collect.ts'
 import { requestFileOf } from '../../../src/membership/files.ts'
 import { PeerAccess } from '../../../src/network/peers/access.ts'
+import type { AnnouncedDenial } from '../../../src/network/ports.ts'
 import { IncomingValidators } from '../../../src/node/accounts/incoming-validators.ts'
 import { openRequestsOf } from '../../../src/node/accounts/open-requests.ts'
 import { type AccessView, accessView } from '../../../src/node/api/access-view.ts'
@@ -65,7 +66,7 @@ function aNode(
   const board = new RequestBoard(genesis, first)
   let denylist: string[] = []
   /** The validators that each validator announces as denied. */
-  const announced = new Map<number, number[]>()
+  const announced = new Map<number, AnnouncedDenial[]>()
   const saved = {}
   function apply(request: SetRequest) {
     stored.push({ from: 10 * request.number, set: setOf(request) })
@@ -150,7 +151,10 @@ test('a name denies the keys of its rotations, whenever it is denied and whateve
     for (const request of [rotation, again].slice(knownCount)) node.apply(request)
     const { access, alarm } = node.start()
     assert.deepEqual(new Set(node.denied()), new Set([dansKey, newKey, idOf(5)]))
-    assert.deepEqual([access.stateOfOwner(dansKey), access.deniedValidators], ['denied', [dan, 4, 5]])
+    assert.deepEqual(
+      [access.stateOfOwner(dansKey), access.announcement],
+      ['denied', [dan, 4, 5, '3@company', '4@company', '5@company']],
+    )
     assert.match(alarm, /still have voting power/)
   }
 })
@@ -270,11 +274,37 @@ test('a node follows the denial of a key by f + 1 voting power, also after a res
     'one validator may be faulty, and a former one has no power',
   )
   node.announced.set(cleo, [dan, 4])
-  assert.deepEqual([node.start().access.allows(newKey), node.start().access.deniedValidators], [false, [dan]])
+  assert.deepEqual([node.start().access.allows(newKey), node.start().access.announcement], [false, [dan]])
   node.announced.clear()
   assert.equal(node.start().access.allows(newKey), false)
   node.announced.set(cleo, [dan])
   assert.equal(node.start().access.allows(newKey), true)
+})
+
+test("a node that has missed a company's denial follows f + 1 voting power against its new keys too", async (t) => {
+  for (const [announcements, isExpelled] of [
+    [[[dan], [dan]], false],
+    [[[dan], [dan, '3@company']], false],
+    [
+      [
+        [dan, '3@company'],
+        [dan, '3@company'],
+      ],
+      true,
+    ],
+  ] as const) {
+    const node = aNode(t)
+    await node.sign(rotation)
+    node.announced.set(ben, announcements[0]).set(cleo, announcements[1])
+    const { access } = node.start()
+    assert.deepEqual(
+      [access.allows(dansKey), access.allows(newKey), access.deniedNames, access.announcement],
+      [false, !isExpelled, isExpelled ? [dansName] : [], []],
+    )
+    // The others have not announced the new key yet.
+    node.apply(rotation)
+    assert.equal(node.start().access.allows(newKey), !isExpelled)
+  }
 })
 
 test('announced denials never cost a node its quorum', (t) => {

@@ -78,7 +78,7 @@ export function allowNotes(allowed: readonly Peer[], before: AccessView, after: 
 }
 
 function whyKeptOut({ owner, reasons }: Peer): string {
-  if (reasons.includes('denylist')) return 'stays denied by its id'
+  if (reasons.includes('denylist')) return 'stays denied by its id, or while f + 1 voting power denies it'
   if (owner && !reasons.includes('validator'))
     return `is still refused, because its owner is ${ownerText(owner)}`
   return reasons.every((reason) => reason === 'former-validator')

@@ -123,21 +123,21 @@ test('a permissioned node that denies nobody follows f + 1 voting power, but not
 
 test('only a permissioned node announces the validators that it denies', () => {
   for (const isPermissioned of [true, false]) {
-    const { access } = aNode({ isPermissioned, denylist: [outsider, b, a] })
+    const { access } = aNode({ isPermissioned, denylist: [outsider, `${b}@company`, a] })
     const host = { agentVersion: '' }
     announceGuards(
       { host },
       () => access.guards,
       '1.0.0',
       true,
-      () => access.deniedValidators,
+      () => access.announcement,
     )
     assert.deepEqual(
       [denialsIn(host.agentVersion), versionIn(host.agentVersion)],
-      [isPermissioned ? [0, 1] : [], '1.0.0'],
+      [isPermissioned ? [0, 1, '1@company'] : [], '1.0.0'],
     )
   }
-  for (const word of ['denies/', 'denies/x', `denies/${'1,'.repeat(300)}`])
+  for (const word of ['denies/', 'denies/x', 'expels/x', `denies/${'1,'.repeat(300)}`])
     assert.deepEqual(denialsIn(`diseq/1 ${word}`), [])
 })
 
