@@ -6,7 +6,7 @@ import { replaceFileSync } from '../storage/whole-file.ts'
 import { accountsOfHome } from './accounts-file.ts'
 import { checkpointIn } from './checkpoint.ts'
 import { closesAccounts, effectiveAccounts, isClosedNode } from './closed.ts'
-import { accountsPathOf, type NodeConfig, type Settings } from './config.ts'
+import { accountsPathOf, type NodeConfig, type Settings, sourceOf } from './config.ts'
 import { readGenesisFile } from './genesis.ts'
 import { permissioningOf } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
@@ -31,7 +31,7 @@ export function checkAccessSettings(home: string, settings: Settings): void {
   requireLatestFile(home, path)
   // A node that has run refuses only the entries, so that neither an edit nor an adopted guard stops a validator.
   if (isClosedNode(config) && !(isThere(paths.database) && isThere(paths.upgraded)))
-    requireOwners(home, file, config)
+    requireOwners(home, file, settings)
   // Releases up to 0.9.0 admitted every peer to such a node. Dropping its sentries or followers unasked could halt the chain.
   const isImplied =
     permissioningOf(settings) === 'by-accounts' && restrictsReading(effectiveAccounts(file, config))
@@ -58,24 +58,30 @@ export function listedPeersOf({
   return [...new Set(entries.map((entry) => splitEntry(entry.slice(entry.lastIndexOf('/') + 1)).peer))]
 }
 
-/** @throws HomeError with the commands that give an owner to each entry that a closed node would refuse. */
-function requireOwners(home: string, { accounts = {} }: AccountsFile, config: NodeConfig): void {
-  const paths = homePaths(home)
+/** @throws HomeError with the steps that give an owner to each entry that a closed node would refuse. */
+function requireOwners(home: string, { accounts = {} }: AccountsFile, settings: Settings): void {
+  const [paths, { config }] = [homePaths(home), settings]
   const { validators } = checkpointIn(paths)?.set ?? readGenesisFile(paths.genesis)
   const owned = config.allowlist.filter((entry) => splitEntry(entry).owner !== undefined)
   const exempt = [...owned, ...config.denylist, ...validators.map(({ peerId }) => peerId)]
-  const commands = [
+  // `access allow` edits config.yaml, which a variable or a flag overrides.
+  const source = sourceOf(settings, 'allowlist') ?? 'config.yaml'
+  const stepFor = (peer: string) =>
+    source === 'config.yaml'
+      ? `run "diseq access allow ${peer} --of OWNER"`
+      : `write ${peer}@OWNER-ID or ${peer}@self in ${source}`
+  const steps = [
     ...listedPeersOf(config)
       .filter((peer) => exempt.every((entry) => splitEntry(entry).peer !== peer))
-      .map((peer) => `"diseq access allow ${peer} --of OWNER"`),
+      .map(stepFor),
     ...Object.entries(accounts).flatMap(([name, { owner }]) =>
-      owner ? [] : `"diseq accounts set ${name} --of OWNER"`,
+      owner ? [] : `run "diseq accounts set ${name} --of OWNER"`,
     ),
   ]
-  if (commands.length > 0)
+  if (steps.length > 0)
     throw new HomeError(
       'wrong-config',
-      `${home}: on a closed node every listed peer and account needs an owner, which is a validator's name or self; remove these entries, or run ${commands.join(', ')}`,
+      `${home}: on a closed node every listed peer and account needs an owner, which is a validator's name or self; remove these entries, or ${steps.join(', ')}`,
     )
 }
 

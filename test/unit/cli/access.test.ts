@@ -6,7 +6,8 @@ import { tokenHashOf } from '../../../src/accounts/index.ts'
 import { allowNotes } from '../../../src/cli/commands/access/notes.ts'
 import { resolveOwner } from '../../../src/cli/owners.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
-import { loadConfig } from '../../../src/home/config.ts'
+import { checkAccessSettings } from '../../../src/home/access-checks.ts'
+import { loadConfig, loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
@@ -102,12 +103,18 @@ test('the check before an upgrade names every entry that needs an owner, and the
   )
   writeFileSync(paths.accounts, 'accounts:\n  app: { read: all }\n')
   const steps = [...[peer, sentry, hidden].map((id) => `access allow ${id}`), 'accounts set app']
-  await fails(
-    'accounts list',
-    new RegExp(`run ${steps.map((step) => `"diseq ${step} --of OWNER"`).join(', ')}`),
-  )
+  await fails('accounts list', new RegExp(steps.map((step) => `run "diseq ${step} --of OWNER"`).join(', ')))
   for (const step of steps) await run(`${step} --of node1`)
   await run('accounts list')
+  const checkWith = (DISEQ_ALLOWLIST: string) => {
+    const home = join(folder, 'node0')
+    checkAccessSettings(home, loadSettings({ home, env: { DISEQ_ALLOWLIST } }))
+  }
+  assert.throws(
+    () => checkWith(peer),
+    new RegExp(`write ${peer}@OWNER-ID or ${peer}@self in DISEQ_ALLOWLIST`),
+  )
+  checkWith([peer, sentry, hidden].map((id) => `${id}@self`).join())
 })
 
 test('a mistyped id is neither removed nor denied', async (t) => {
