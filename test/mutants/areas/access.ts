@@ -42,8 +42,17 @@ export default [
   },
   {
     name: 'removal-announced-late',
-    patch: { file: 'replica/validator-sets.ts', from: 'if (hasNewSet)', to: 'if (!isSame)' },
+    patch: { file: 'replica/validator-sets.ts', from: 'if (hasNewSet || !isSame)', to: 'if (!isSame)' },
     killedBy: 'owned entries end with the block that removes their owner',
+  },
+  {
+    name: 'missed-expulsion-admits-new-keys',
+    patch: {
+      file: 'network/peers/access.ts',
+      from: '[...this.#companies, ...announced]',
+      to: 'this.#companies',
+    },
+    killedBy: "a node that has missed a company's denial follows",
   },
   {
     name: 'admission-outlasts-rival-request',
