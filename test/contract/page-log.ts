@@ -47,7 +47,7 @@ export function pieceOf(pages: readonly StoredPage[]): PagePiece {
 /** All pages of a log from one on. */
 export function readAll(log: TriePageSource, from: number): StoredPage[] {
   const found: StoredPage[] = []
-  for (let id = from; ; ) {
+  for (let id = from; ;) {
     const pages = log.from(id).map(({ id, bytes }) => ({ id, bytes: new Uint8Array(bytes) }))
     const last = pages.at(-1)
     if (last === undefined) return found
@@ -85,7 +85,7 @@ export function pageLogContract({ name, open }: LogUnderTest): void {
       const log = await open()
       const pages = somePages(40)
       await log.append(pieceOf(pages))
-      for (let id = 1, at = 0; at < pages.length; ) {
+      for (let id = 1, at = 0; at < pages.length;) {
         const found = log.from(id)
         for (const page of found) {
           log.get(1)
@@ -164,7 +164,7 @@ export function pageLogContract({ name, open }: LogUnderTest): void {
         fc.record({ kind: fc.constant('sync' as const) }),
       )
       await fc.assert(
-        fc.asyncProperty(fc.array(action, { maxLength: 25 }), async (actions) => {
+        fc.property(fc.array(action, { maxLength: 25 }), async (actions) => {
           const log = await open()
           let model: StoredPage[] = []
           let next = 1

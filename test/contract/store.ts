@@ -178,7 +178,7 @@ export function storeContract({ name, open }: StoreUnderTest): void {
       )
       const writes = fc.array(fc.array(operation, { maxLength: 8 }), { maxLength: 6 })
       await fc.assert(
-        fc.asyncProperty(writes, async (steps) => {
+        fc.property(writes, async (steps) => {
           await using(open, async (store) => {
             const model = new Map<string, string>()
             for (const operations of steps) {

@@ -1,5 +1,5 @@
 // fast-check with the seed of this run. A failing property prints the seed.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { testSeed } from './seed.ts'
 
 fc.configureGlobal({ seed: testSeed })

@@ -151,7 +151,7 @@ const knownSteps: Step[] = [
 test('each block shows the same blobs for ever, whatever comes later, on all nodes', async () => {
   const steps = fc.array(step, { minLength: 8, maxLength: 12 })
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const readers = new Readers(await BlobChain.create({ maxMessageBytes }))
       for (const each of all) {
         await readers.perform(each)

@@ -196,7 +196,7 @@ describe('native and portable Ed25519', () => {
     assert.equal(verdicts.size, 2)
   })
 
-  test('agree on signatures changed at random', () => {
+  test('agree on signatures changed at random', async () => {
     const anyMutation = fc.record({
       signer: fc.constantFrom(...signers),
       bytes: fc.uint8Array({ maxLength: 80 }),
@@ -204,7 +204,7 @@ describe('native and portable Ed25519', () => {
       flip: fc.integer({ min: 0, max: 255 }),
     })
     let accepted = 0
-    fc.assert(
+    await fc.assert(
       fc.property(anyMutation, ({ signer, bytes, at, flip }) => {
         const signature = native.sign({
           seed: new Uint8Array(32).fill(signers.indexOf(signer)),
@@ -222,14 +222,14 @@ describe('native and portable Ed25519', () => {
     assert.ok(accepted > 0)
   })
 
-  test('agree on strict vectors with bits turned in key, R or S', () => {
+  test('agree on strict vectors with bits turned in key, R or S', async () => {
     const anyTurn = fc.record({
       vector: fc.constantFrom(...strict.vectors),
       part: fc.constantFrom('key', 'signature'),
       at: fc.nat({ max: 63 }),
       bit: fc.nat({ max: 7 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(anyTurn, ({ vector, part, at, bit }) => {
         const key = fromHex(vector.publicKeyHex)
         const signature = fromHex(vector.signatureHex)
@@ -244,7 +244,7 @@ describe('native and portable Ed25519', () => {
     )
   })
 
-  test('agree on which random bytes are keys that verify', () => {
+  test('agree on which random bytes are keys that verify', async () => {
     const nearTheEdges = fc.oneof(
       fc.uint8Array({ minLength: 32, maxLength: 32 }),
       fc
@@ -256,7 +256,7 @@ describe('native and portable Ed25519', () => {
           return bytes
         }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(nearTheEdges, (bytes) => {
         assert.equal(native.isValidPublicKey(bytes), portable.isValidPublicKey(toHex(bytes)))
         assert.equal(portable.isValidPublicKey(bytes), isKeyForNoble(bytes))

@@ -35,7 +35,7 @@ const story = [
   ...['', '{', '5'].map((plain) => ['acme', note(second, plain), 'malformed']),
 ]
 const edits = fc.tuple(fc.nat(2), fc.nat(60), fc.constantFrom('', ...'ABQgw_-+/=. \né\0'), fc.nat(1))
-const mutated = fc.sample(edits, 2_000).map(([length, back, inserted, removed]) => {
+const mutated = (await fc.sample(edits, { numRuns: 2_000 })).map(([length, back, inserted, removed]) => {
   const token = note(second, `"${'x'.repeat(length)}"`)
   const at = token.length - back
   const text = token.slice(0, at) + inserted + token.slice(at + removed)

@@ -49,8 +49,8 @@ const entryPoints: readonly ((proof: unknown) => Verdict<object>)[] = [
   (receipt) => verifyReceipt({ trust, receipt }),
 ]
 
-test('any JSON is answered', () => {
-  fc.assert(
+test('any JSON is answered', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       for (const verify of entryPoints) {
         assert(!verify(value).ok)
@@ -60,13 +60,13 @@ test('any JSON is answered', () => {
     }),
     { numRuns: 1_000 },
   )
-  fc.assert(fc.property(fc.string(), (text) => assert(!verifyProof({ trust, proof: text }).ok)))
-  fc.assert(fc.property(fc.string(), (text) => assert(!trustGenesis(text).ok)))
+  await fc.assert(fc.property(fc.string(), (text) => assert(!verifyProof({ trust, proof: text }).ok)))
+  await fc.assert(fc.property(fc.string(), (text) => assert(!trustGenesis(text).ok)))
 })
 
-test('any JSON with the type of a proof, and any of its fields replaced, is answered', () => {
+test('any JSON with the type of a proof, and any of its fields replaced, is answered', async () => {
   const replaced = fc.tuple(fc.constantFrom(...proofs), fc.nat(), fc.jsonValue(), fc.option(anyType))
-  fc.assert(
+  await fc.assert(
     fc.property(replaced, ([proof, place, value, type]) => {
       const copy = structuredClone(proof) as Record<string, unknown>
       if (type !== null) copy.type = type
@@ -85,10 +85,10 @@ test('any JSON with the type of a proof, and any of its fields replaced, is answ
   )
 })
 
-test('any bytes in place of those of a header, certificate, message or evidence are answered', () => {
+test('any bytes in place of those of a header, certificate, message or evidence are answered', async () => {
   const bytes = fc.uint8Array({ maxLength: 400 })
   const changed = fc.tuple(fc.constantFrom(...proofs), fc.nat(), fc.nat(), fc.nat(), bytes)
-  fc.assert(
+  await fc.assert(
     fc.property(changed, ([proof, place, from, length, inserted]) => {
       const copy = structuredClone(proof)
       const places = placesOf(copy).filter(({ holder, name }) => isBase64(Reflect.get(holder, name)))

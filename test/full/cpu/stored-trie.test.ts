@@ -32,7 +32,7 @@ function auditedPages(source: MemorySource, whole: MemoryTrie): Set<number> {
 }
 
 describe('a stored trie', () => {
-  it('is taken up from any moment of any checkpoint, and goes on to the same roots and the same pages', () => {
+  it('is taken up from any moment of any checkpoint, and goes on to the same roots and the same pages', async () => {
     const rule = fc.record({
       dirtyBytesMax: fc.constantFrom(1, 2_000, 20_000),
       leavesMax: fc.integer({ min: 1, max: 60 }),
@@ -41,7 +41,7 @@ describe('a stored trie', () => {
       slackBytes: fc.constantFrom(0, 3_000, 1e9),
     })
     const sizes = fc.array(fc.integer({ min: 0, max: 30 }), { minLength: 1, maxLength: 25 })
-    fc.assert(
+    await fc.assert(
       fc.property(rule, sizes, fc.nat({ max: 24 }), (chosen, groups, stop) => {
         const source = new MemorySource()
         const first = new MemoryTrie({ source, rule: chosen, cachedBytesMax: 4_000 })
@@ -145,10 +145,10 @@ describe('a stored trie', () => {
     assert.equal(trie.stored.dirtyBytes, 0)
   })
 
-  it('counts a page that a checkpoint has still to write once, though a block replaced it meanwhile', () => {
+  it('counts a page that a checkpoint has still to write once, though a block replaced it meanwhile', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 8 }), { minLength: 40, maxLength: 80 })
     const rule = { dirtyBytesMax: 1e9, leavesMax: 1e9, blocksMax: 30, pieceBytes: 1, slackBytes: 0 }
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (groups) => {
         const trie = new MemoryTrie({ rule, cachedBytesMax: 4_000 })
         for (const [at, size] of groups.entries()) {
@@ -164,8 +164,8 @@ describe('a stored trie', () => {
     )
   })
 
-  it('lets no page go that the trie before the block leads to: others are executed on it until all is written', () => {
-    fc.assert(
+  it('lets no page go that the trie before the block leads to: others are executed on it until all is written', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 2, maxLength: 20 }), (groups) => {
         // The smallest cache, so that every replaced page is dropped and has to be read again.
         const trie = new MemoryTrie({ rule: { ...eagerRule, pieceBytes: 1e9 }, cachedBytesMax: 1 })

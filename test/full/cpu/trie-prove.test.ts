@@ -98,8 +98,8 @@ describe('proofs of random tries', () => {
   const message = fc.uint8Array({ maxLength: 12 })
   const messages = fc.uniqueArray(message, { selector: (data) => String(data), maxLength: 60 })
 
-  it('every message has an inclusion proof that verifies and no absence proof', () => {
-    fc.assert(
+  it('every message has an inclusion proof that verifies and no absence proof', async () => {
+    await fc.assert(
       fc.property(messages, (all) => {
         const trie = trieOf(all)
         for (const data of all) {
@@ -113,12 +113,12 @@ describe('proofs of random tries', () => {
     )
   })
 
-  it('every other key has an absence proof that verifies and no inclusion proof', () => {
+  it('every other key has an absence proof that verifies and no inclusion proof', async () => {
     const absentKey = fc.oneof(
       message.map((data) => keyOf(data, sha256)),
       fc.uint8Array({ minLength: 32, maxLength: 32 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(messages, fc.array(absentKey, { maxLength: 10 }), (all, keys) => {
         const trie = trieOf(all)
         const present = new Set(all.map((data) => String(keyOf(data, sha256))))
@@ -195,9 +195,9 @@ describe('proofs of random tries', () => {
     }
   })
 
-  it('an older root is the same whether it was noted or is made again from the leaves', () => {
+  it('an older root is the same whether it was noted or is made again from the leaves', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 40 }), { minLength: 1, maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.nat(), (groups, seed) => {
         const source = new MemorySource()
         const built = new MemoryTrie({ source, cachedBytesMax: 3000, rule: eagerRule })

@@ -178,7 +178,7 @@ for (const eraBlocks of [undefined, 100_000])
   test(`a write is accepted as the reference says, or has no effect, ${eraBlocks ? 'with' : 'without'} eras`, async (t) => {
     const node = await aNode(t, eraBlocks)
     for (const route of routes) {
-      const property = fc.asyncProperty(calls, async ({ account, ...call }) => {
+      const property = fc.property(calls, async ({ account, ...call }) => {
         const plan = sized(route, call, eraBlocks ? 8 : 0)
         const before = await effectsOn(node, account)
         const { refusal, ids = [] } = await send(node, route, account, plan.items)

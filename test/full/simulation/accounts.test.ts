@@ -51,25 +51,16 @@ function following(fileAt: (node: number, nowMs: number) => AccountsFile) {
 test('nodes with different, changing accounts agree, and deliver what one validator admits in the end', async () => {
   let refusals = 0
   const files = fc.array(aFile, { minLength: 7, maxLength: 13 })
-  const property = fc.asyncProperty(
-    files,
-    fc.nat(3),
-    fc.nat(3),
-    fc.nat(),
-    async (drawn, host, crashed, seed) => {
-      const { options, usages } = following((node, nowMs) => {
-        if (nowMs < healMs) return drawn[(node + 5 * Math.floor(nowMs / 1_500)) % drawn.length] ?? {}
-        return node === host ? { ...closed, accounts: withFollower({}) } : closed
-      })
-      const submissions = traffic(40, 150, [0, follower, 1, follower, 2, 3])
-      await passes(
-        { seed, observers: 1, submissions, healMs, faults: [crash(crashed, 3_000, 2_000)] },
-        options,
-      )
-      for (const usage of usages())
-        refusals += Object.values(usage.refusals).reduce((sum, count) => sum + count)
-    },
-  )
+  const property = fc.property(files, fc.nat(3), fc.nat(3), fc.nat(), async (drawn, host, crashed, seed) => {
+    const { options, usages } = following((node, nowMs) => {
+      if (nowMs < healMs) return drawn[(node + 5 * Math.floor(nowMs / 1_500)) % drawn.length] ?? {}
+      return node === host ? { ...closed, accounts: withFollower({}) } : closed
+    })
+    const submissions = traffic(40, 150, [0, follower, 1, follower, 2, 3])
+    await passes({ seed, observers: 1, submissions, healMs, faults: [crash(crashed, 3_000, 2_000)] }, options)
+    for (const usage of usages())
+      refusals += Object.values(usage.refusals).reduce((sum, count) => sum + count)
+  })
   await fc.assert(property, { numRuns: isLong ? 100 : 3 })
   assert.ok(refusals > 0)
 })

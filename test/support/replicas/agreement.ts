@@ -44,7 +44,7 @@ export async function assertAgreement(
   defer(t, () => network.stop())
   const { nodes, genesisFile } = network
   await using diseq = await connect({ nodes, genesisFile, sender: senderOfSeed(new Uint8Array(32)) })
-  const random = fc.sample(fc.oneof(whole, whole, damaged, fc.uint8Array()), {
+  const random = await fc.sample(fc.oneof(whole, whole, damaged, fc.uint8Array()), {
     seed: testSeed,
     numRuns: count,
   })

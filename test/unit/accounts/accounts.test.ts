@@ -100,7 +100,7 @@ test('an account writes at most its quota, its burst and one write, however it s
     counts: fc.array(fc.integer({ min: 1, max: 20 }), { maxLength: 4 }),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 20 }), async (steps) => {
       const { send, clock, caller, replace } = aNode(small)
       let made = 0
       for (const { waitMs, counts } of steps) {

@@ -5,7 +5,7 @@ import { jsonPieces, onDemand } from '../../../src/api/pieces.ts'
 import type { MessageId } from '../../../src/types/index.ts'
 import { fc } from '../../support/fast-check.ts'
 
-test("a block's messages have the text that JSON.stringify gives them", () => {
+test("a block's messages have the text that JSON.stringify gives them", async () => {
   const unit = fc.constantFrom('a', '"', '\\', '\n', '\u0000', '\u2028', 'é', '😀')
   const message = fc.record(
     {
@@ -18,7 +18,7 @@ test("a block's messages have the text that JSON.stringify gives them", () => {
     { requiredKeys: ['data', 'timestamp'] },
   )
   const id = 'ab'.repeat(32) as MessageId
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message), (messages) => {
       const texts = onDemand(messages, (each, index) => blockMessageText({ id, message: each }, index))
       const objects = messages.map((each, index) => ({ index, id, ...messageToJson(each) }))

@@ -9,9 +9,9 @@ import { fc } from '../../support/fast-check.ts'
 import { Random } from '../../support/random.ts'
 import { testSeed } from '../../support/seed.ts'
 
-test('the pieces of a value are the text of JSON.stringify', () => {
+test('the pieces of a value are the text of JSON.stringify', async () => {
   const isSame = (value: unknown) => assert.equal([...jsonPieces(value)].join(''), JSON.stringify(value))
-  fc.assert(fc.property(fc.jsonValue(), isSame))
+  await fc.assert(fc.property(fc.jsonValue(), isSame))
   isSame({ a: undefined, b: [undefined, [], {}], c: new Date(0), d: Array(10_000).fill(7), next: null })
 })
 

@@ -143,19 +143,19 @@ test('reads a bare array of bytes', () => {
   assert.equal(!refused.ok && refused.fault, 'shape')
 })
 
-test('reads back what JSON.stringify writes, and never throws whatever the bytes are', () => {
-  fc.assert(
+test('reads back what JSON.stringify writes, and never throws whatever the bytes are', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.nat(0xffff_ffff), fc.jsonValue(), (data, timestamp, extra) => {
       const text = JSON.stringify({ extra, data: [...data], timestamp })
       assert.deepEqual(contentOf(text), { data: [...data], timestamp })
     }),
   )
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => typeof readJsonBody(bytes, shape).ok === 'boolean'))
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => typeof readJsonBody(bytes, shape).ok === 'boolean'))
 })
 
-test('skips an unknown value exactly where JSON.parse takes it', () => {
+test('skips an unknown value exactly where JSON.parse takes it', async () => {
   const characters = '{}[]",:\\0123456789.-eEtrufalsn ab'
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...characters), maxLength: 12 }), (value) => {
       const text = `{"data":[],"timestamp":0,"x":${value}}`
       let isJson = true

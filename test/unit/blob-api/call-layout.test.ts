@@ -73,7 +73,7 @@ test('a call whose group is one byte too large stores no piece', async () => {
 
 test('any call is readable whole, or stores nothing', async () => {
   const size = fc.oneof(...[1_200, 8_200, 30_000].map((max) => fc.integer({ min: 1, max })))
-  const property = fc.asyncProperty(fc.array(size, { minLength: 1, maxLength: 10 }), async (sizes) => {
+  const property = fc.property(fc.array(size, { minLength: 1, maxLength: 10 }), async (sizes) => {
     await submit(sizes)
   })
   await fc.assert(property, { numRuns: 40 })

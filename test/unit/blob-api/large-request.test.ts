@@ -3,11 +3,11 @@ import { test } from 'node:test'
 import { LargeRequest } from '../../../src/blob-api/large-request.ts'
 import { fc } from '../../support/fast-check.ts'
 
-test('finds the id behind any parameters, wherever the request is cut', () => {
+test('finds the id behind any parameters, wherever the request is cut', async () => {
   const text = fc
     .array(fc.constantFrom('"', '\\', ']', '{', 'a'.repeat(300)))
     .map((pieces) => pieces.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text), fc.nat(), (texts, cut) => {
       const bytes = Buffer.from(JSON.stringify({ params: [{ id: 1 }, texts], id: 7 }))
       const at = cut % bytes.length

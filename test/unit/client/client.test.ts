@@ -68,8 +68,8 @@ const problem = (status: number, detail: string, headers = {}) => {
 }
 const message = (text: string): OutgoingMessage => ({ data: new TextEncoder().encode(text) })
 
-test('bytes survive base64', () => {
-  fc.assert(
+test('bytes survive base64', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       assert.deepEqual(fromBase64(toBase64(bytes)), bytes)
       assert.equal(toBase64(bytes), Buffer.from(bytes).toString('base64'))

@@ -29,11 +29,11 @@ test('fields are read as the standard has them', () => {
   assert.deepEqual(read('id: 1\n\ndata: cut off\n'), [{ id: '1' }])
 })
 
-test('lines end at LF, CR and CRLF only, however the stream is cut', () => {
+test('lines end at LF, CR and CRLF only, however the stream is cut', async () => {
   const strange = 'a\u2028b\u2029c\u0085d\u000be\u000cf\u001cg 😀é'
   const lines = ['\ufeff: hello', '', `id: 7`, `data: ${strange}`, 'data: 2', '', 'data: 3', '', '']
   const expected = [{}, { id: '7', data: `${strange}\n2` }, { data: '3' }]
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom('\n', '\r', '\r\n'),
       fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),

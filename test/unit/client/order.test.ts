@@ -99,39 +99,34 @@ test('acknowledged messages keep their order through any failures, whichever nod
     fc.record({ at, finalCount: fc.nat(3) }),
   )
   const steps = fc.array(step, { minLength: 20, maxLength: 40 })
-  const property = fc.asyncProperty(
-    steps,
-    fc.integer({ min: 1, max: 3 }),
-    at,
-    async (plan, fanout, winner) => {
-      const { client, nodes, chain, finalize } = networkOf({ fanout })
-      const acknowledged: string[] = []
-      const predecessors = new Map<string, string[]>()
-      const calls: Promise<unknown>[] = []
-      for (const each of plan) {
-        if ('fault' in each) nodes[each.at].fault = each.fault
-        else if ('finalCount' in each) finalize(nodes[each.at], each.finalCount)
-        else {
-          for (let call = 0; call < each.calls; call++) {
-            const id = String(calls.length)
-            predecessors.set(id, [...acknowledged])
-            calls.push(client.send(message(id)).then(() => acknowledged.push(id), assertUnavailable))
-          }
-          await (each.isAwaited ? calls.at(-1) : nextTurn())
+  const property = fc.property(steps, fc.integer({ min: 1, max: 3 }), at, async (plan, fanout, winner) => {
+    const { client, nodes, chain, finalize } = networkOf({ fanout })
+    const acknowledged: string[] = []
+    const predecessors = new Map<string, string[]>()
+    const calls: Promise<unknown>[] = []
+    for (const each of plan) {
+      if ('fault' in each) nodes[each.at].fault = each.fault
+      else if ('finalCount' in each) finalize(nodes[each.at], each.finalCount)
+      else {
+        for (let call = 0; call < each.calls; call++) {
+          const id = String(calls.length)
+          predecessors.set(id, [...acknowledged])
+          calls.push(client.send(message(id)).then(() => acknowledged.push(id), assertUnavailable))
         }
+        await (each.isAwaited ? calls.at(-1) : nextTurn())
       }
-      await Promise.all(calls)
-      abandonSends(client)
-      for (const node of [nodes[winner], ...nodes]) finalize(node)
-      for (const id of acknowledged) {
-        const earlier = chain.slice(0, chain.indexOf(id))
-        assert(
-          chain.includes(id) && predecessors.get(id)?.every((other) => earlier.includes(other)),
-          `${id}: ${chain}`,
-        )
-      }
-    },
-  )
+    }
+    await Promise.all(calls)
+    abandonSends(client)
+    for (const node of [nodes[winner], ...nodes]) finalize(node)
+    for (const id of acknowledged) {
+      const earlier = chain.slice(0, chain.indexOf(id))
+      assert(
+        chain.includes(id) && predecessors.get(id)?.every((other) => earlier.includes(other)),
+        `${id}: ${chain}`,
+      )
+    }
+  })
   await fc.assert(property, { numRuns: 200 })
 })
 

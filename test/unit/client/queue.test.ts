@@ -202,7 +202,7 @@ test('whatever is refused, throttled or slow, every call settles, and each names
   })
   const delays = fc.array(fc.nat(4), { minLength: 1 })
   const run = fc.assert(
-    fc.asyncProperty(fc.array(call, { maxLength: 25, size: 'max' }), delays, async (calls, turns) => {
+    fc.property(fc.array(call, { maxLength: 25, size: 'max' }), delays, async (calls, turns) => {
       let requests = 0
       const { node, client } = aNode({ delay: () => turns[requests++ % turns.length] })
       node.throttled.add('busy')

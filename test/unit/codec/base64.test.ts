@@ -27,7 +27,7 @@ for (const [platform, codec] of Object.entries({ Node: own, 'an older browser': 
       assert.throws(() => codec.fromBase64(text), { name: 'InvalidCharacterError' })
   })
 
-  test(`only the canonical base64 of a value is accepted in ${platform}`, () => {
+  test(`only the canonical base64 of a value is accepted in ${platform}`, async () => {
     const end = fc.string({ unit: fc.constantFrom(...'AQRBEFgw048/=== \n-'), maxLength: 8 })
     const check = (start: string, rest: string) => {
       const text = start + rest
@@ -37,6 +37,6 @@ for (const [platform, codec] of Object.entries({ Node: own, 'an older browser': 
     for (let last = 0; last < 128; last++)
       for (const form of ['A?==', 'AA?=', 'AAA?', 'AA=?', '?AAA'])
         check('', form.replace('?', String.fromCharCode(last)))
-    fc.assert(fc.property(fc.constantFrom('', 'A'.repeat(1_024)), end, check), { numRuns: 3_000 })
+    await fc.assert(fc.property(fc.constantFrom('', 'A'.repeat(1_024)), end, check), { numRuns: 3_000 })
   })
 }

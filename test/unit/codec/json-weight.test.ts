@@ -23,12 +23,12 @@ test('leaves it to the parser to find a text without an end', () => {
   assert.deepEqual(weigh('"\\'), { parts: 0 })
 })
 
-test('finds the end of any text, with one search for many quotes', (t) => {
+test('finds the end of any text, with one search for many quotes', async (t) => {
   const pieces = fc.array(fc.constantFrom('"', '\\', ',', '[', 'a'.repeat(13)), {
     maxLength: 60,
     size: 'max',
   })
-  fc.assert(
+  await fc.assert(
     fc.property(pieces, (text) => assert.deepEqual(weigh(JSON.stringify([text.join(''), 1])), { parts: 2 })),
   )
   const quotes = Buffer.from(JSON.stringify(['"'.repeat(1_600)]))

@@ -95,7 +95,7 @@ function fieldByField({ namespace, data, timestamp, expiresAt }: Message, lastHe
   return writer.bytes(data).finish()
 }
 
-test('the bytes, sizes and ids of a batch are those of its messages, encoded and hashed one at a time', () => {
+test('the bytes, sizes and ids of a batch are those of its messages, encoded and hashed one at a time', async () => {
   // The first and last character of each length in UTF-8, and those around the surrogates.
   const edges = [0x01, 0x7f, 0x80, 0x7ff, 0x800, 0xd7ff, 0xe000, 0xffff, 0x10000, 0x10ffff]
   const unit = fc.constantFrom('a', ...edges.map((code) => String.fromCodePoint(code)))
@@ -112,7 +112,7 @@ test('the bytes, sizes and ids of a batch are those of its messages, encoded and
     },
     { requiredKeys: ['data', 'timestamp'], noNullPrototype: true },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { minLength: 1, maxLength: 20, size: 'max' }), (messages) => {
       const encoded = messages.map((each) => fieldByField(each, each.lastHeight))
       const ids = messages.map((each) => sha256Hex(fieldByField(each)))

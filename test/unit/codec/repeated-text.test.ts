@@ -6,9 +6,9 @@ import { fc } from '../../support/fast-check.ts'
 const textsOf = (bytes: Uint8Array, length: number) =>
   decodeAll(bytes, (reader) => Array.from({ length }, () => reader.text(0, 64)))
 
-test('texts are read as they were written, however similar their neighbours are', () => {
+test('texts are read as they were written, however similar their neighbours are', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'é', 'è'), maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 50, size: 'max' }), (texts) => {
       const writer = new ByteWriter()
       for (const each of texts) writer.text(each)

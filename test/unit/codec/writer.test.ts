@@ -22,8 +22,8 @@ test('a writer keeps what it wrote when it outgrows its buffer', () => {
   }
 })
 
-test('integers come back as they went in', () => {
-  fc.assert(
+test('integers come back as they went in', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), fc.nat(0xffff_ffff), fc.nat(0xffff), fc.nat(0xff), (a, b, c, d) => {
       const reader = new ByteReader(new ByteWriter(1).u64(a).u32(b).u16(c).u8(d).finish())
       assert.deepEqual([reader.u64(), reader.u32(), reader.u16(), reader.u8()], [a, b, c, d])

@@ -18,10 +18,10 @@ describe('leaderOrder', () => {
     })
   }
 
-  test('is a permutation in which the demoted stand last, both parts as they were drawn', () => {
+  test('is a permutation in which the demoted stand last, both parts as they were drawn', async () => {
     const anyPowers = fc.array(fc.integer({ min: 1, max: 2 ** 32 - 1 }), { minLength: 1, maxLength: 20 })
     const anySet = fc.uniqueArray(fc.integer({ min: 0, max: 19 }))
-    fc.assert(
+    await fc.assert(
       fc.property(anyBeacon, anyPowers, anySet, (beacon, powers, some) => {
         const demoted = new Set(some)
         const drawn = leaderOrder({ beacon, powers, demoted: new Set() })

@@ -9,8 +9,8 @@ const idOf = (number: number) => number.toString(16).padStart(8, '0').repeat(8)
 const idsOf = (length: number, first = 0) => Array.from({ length }, (_, at) => idOf(first + at))
 const count = fc.oneof(fc.nat(600), fc.constantFrom(0, 1, 255, 256, 257, 512))
 
-test('each packed id starts a row of zeros', () => {
-  fc.assert(
+test('each packed id starts a row of zeros', async () => {
+  await fc.assert(
     fc.property(count, fc.nat(), fc.constantFrom(32, 40), (length, first, rowBytes) => {
       const ids = idsOf(length, first)
       assert.equal(toHex(packIds(ids, rowBytes)), ids.map((id) => id.padEnd(2 * rowBytes, '0')).join(''))
@@ -33,8 +33,8 @@ test('a malformed id is refused at any index, even if its neighbour makes up for
         assert.throws(() => packIds(idsOf(300).toSpliced(at, 0, ...bad), rowBytes), RangeError)
 })
 
-test("a block's ids have the same encoding if they are packed", () => {
-  fc.assert(
+test("a block's ids have the same encoding if they are packed", async () => {
+  await fc.assert(
     fc.property(count, count, (batches, messages) => {
       const ids = { batchIds: idsOf(batches) as BatchId[], messageIds: idsOf(messages, 999) as MessageId[] }
       assert.deepEqual(encodeBlockIds(ids, packIds), encodeBlockIds(ids))

@@ -26,10 +26,10 @@ describe('many hashes at a time', () => {
     assertDigests(messages.toReversed())
   })
 
-  it('are those of one at a time, for any number and mix of sizes', () => {
+  it('are those of one at a time, for any number and mix of sizes', async () => {
     const size = fc.oneof(fc.nat(700), fc.constantFrom(0, 55, 56, 92, 631, 632), fc.nat(20_000))
     const message = fc.tuple(size, fc.nat()).map(([sizeBytes, seed]) => messageOf(sizeBytes, seed))
-    fc.assert(fc.property(fc.array(message, { maxLength: 20, size: 'max' }), assertDigests))
+    await fc.assert(fc.property(fc.array(message, { maxLength: 20, size: 'max' }), assertDigests))
   })
 
   it('write nothing later for a caller that has thrown', () => {

@@ -45,8 +45,8 @@ describe('verifyVrf', () => {
     assert.equal(portable.verifyVrf({ publicKey, alpha: Uint8Array.of(1, 2, 3, 0), proof }), undefined)
   })
 
-  test('refuses a proof with any byte changed', () => {
-    fc.assert(
+  test('refuses a proof with any byte changed', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 79 }), fc.integer({ min: 1, max: 255 }), (at, flip) => {
         const changed = Uint8Array.from(proof)
         changed[at] = (changed[at] ?? 0) ^ flip
@@ -168,8 +168,8 @@ describe('the native half', () => {
   const seed = fc.uint8Array({ minLength: 32, maxLength: 32 })
   const alpha = fc.uint8Array({ maxLength: 80 })
 
-  test('makes the same proofs as the portable one, and takes them', () => {
-    fc.assert(
+  test('makes the same proofs as the portable one, and takes them', async () => {
+    await fc.assert(
       fc.property(seed, alpha, (secret, input) => {
         const prover = native.createVrfProver(secret)
         const proof = prover.prove(input)

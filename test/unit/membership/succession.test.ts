@@ -63,12 +63,12 @@ test('forged older sets cannot hand an entry to a validator of another name', ()
   assert.equal(fateOf('dan1', sets), 'dan1 left')
 })
 
-test('the order of the sets does not matter, and missing ones never give another owner', () => {
+test('the order of the sets does not matter, and missing ones never give another owner', async () => {
   const members = fc
     .subarray(['dan1', 'dan2', 'dan3', 'eve1', 'eve2'])
     .map((keys) => ['a', ...keys].join(' '))
   const steps = fc.array(fc.record({ members, order: fc.nat(), isKnown: fc.boolean() }), { maxLength: 7 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (drawn) => {
       const sets = setsOf('a dan1', ...drawn.map(({ members }) => members))
       const stepOf = ({ number }: ValidatorSet) => drawn[number - 1] ?? { order: -1, isKnown: true }

@@ -132,8 +132,8 @@ const settling = fc
     toString: () => `settle ${places} ${names} invalid ${invalid} +${heights}`,
   }))
 
-test('the pool counts what the plainest model counts, whatever comes and goes', () => {
-  fc.assert(
+test('the pool counts what the plainest model counts, whatever comes and goes', async () => {
+  await fc.assert(
     fc.property(fc.commands([adding, settling], { maxCommands: 40 }), (commands) => {
       const options = { maxBytes: 1e9, maxBatches: 1e6, reservedAuthors: [author('v0')], nextHeight: 1 }
       fc.modelRun(() => ({ model: new Model(), real: { pool: new Mempool(options) } }), commands)

@@ -27,7 +27,7 @@ const someBlocks = fc.array(aBlock, { minLength: 1, maxLength: 4 })
 
 test('every message of any chain has a finality proof that verifies', async () => {
   await fc.assert(
-    fc.asyncProperty(someBlocks, async (blocks) => {
+    fc.property(someBlocks, async (blocks) => {
       const chain = await chainOf(blocks)
       for (const [at] of blocks.entries()) {
         for (const [index, id] of (await idsOf(chain, at + 1)).entries()) {
@@ -45,7 +45,7 @@ test('every message of any chain has a finality proof that verifies', async () =
 
 test('every namespace, present or not, has a proof for every range of blocks', async () => {
   await fc.assert(
-    fc.asyncProperty(someBlocks, async (blocks) => {
+    fc.property(someBlocks, async (blocks) => {
       const chain = await chainOf(blocks)
       const asked = [...names, '\u{1}', 'aa', '\u{10ffff}']
       for (const namespace of asked) {

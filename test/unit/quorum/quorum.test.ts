@@ -38,9 +38,9 @@ describe('thresholdsOf', () => {
     })
   }
 
-  test('makes two quorums share more power than may lie, and a quorum out of all that is not faulty', () => {
+  test('makes two quorums share more power than may lie, and a quorum out of all that is not faulty', async () => {
     const anyPowers = fc.array(fc.integer({ min: 1, max: 2 ** 32 - 1 }), { minLength: 1, maxLength: 40 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyPowers,
         fc.constantFrom('byzantine' as const, 'crash' as const),

@@ -126,7 +126,7 @@ test('sealing and answering give the bytes of the vectors, with portable and wit
     }
 })
 
-test('for any dealing, Byzantine validators and order of answers, the honest ones decide, and always alike', () => {
+test('for any dealing, Byzantine validators and order of answers, the honest ones decide, and always alike', async () => {
   const faults = ['none', 'share', 'check', 'body', 'short body', 'other polynomial', 'other secret'] as const
   const cases = fc.record({
     powers: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 6 }),
@@ -193,7 +193,7 @@ test('for any dealing, Byzantine validators and order of answers, the honest one
       fault === 'none' ? { verdict: 'opened', content } : { verdict: 'invalid' },
     )
   })
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })
 
 test('a share that only one validator cannot decrypt makes a message invalid, but its complaints alone do not', () => {

@@ -94,10 +94,10 @@ describe("the block's time", () => {
     assert.equal(timeOf([10, 10, 10], { previousTime: 50 }), 51)
   })
 
-  test('lies within honest clocks, whatever f of a quorum say', () => {
+  test('lies within honest clocks, whatever f of a quorum say', async () => {
     const honest = fc.array(fc.integer({ min: 1000, max: 2000 }), { minLength: 3, maxLength: 5 })
     const byzantineNodes = fc.array(fc.nat(9000), { maxLength: 2 }) // of 7, f = 2, Q = 5
-    fc.assert(
+    await fc.assert(
       fc.property(honest, byzantineNodes, (times, lies) => {
         fc.pre(times.length + lies.length >= 5)
         const time = timeOf([...times, ...lies], { of: [1, 1, 1, 1, 1, 1, 1] })
@@ -106,12 +106,12 @@ describe("the block's time", () => {
     )
   })
 
-  test('is the least t with half of the power at or before it', () => {
+  test('is the least t with half of the power at or before it', async () => {
     const clocks = fc.array(fc.record({ time: fc.nat(20), power: fc.integer({ min: 1, max: 5 }) }), {
       minLength: 1,
       maxLength: 6,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(clocks, (attachedClocks) => {
         const total = attachedClocks.reduce((sum, clock) => sum + clock.power, 0)
         const powerBy = (t: number) =>

@@ -83,7 +83,7 @@ function blocksOf(pools, { rules = rulesWith(), isDone, refill = () => {}, byzan
 }
 
 describe('order', () => {
-  test('a batch is listed only with its predecessors, and later than they, whatever the limits', () => {
+  test('a batch is listed only with its predecessors, and later than they, whatever the limits', async () => {
     const shape = fc.record({
       by: fc.constantFrom('v0', 'v1', 'follower'),
       bytes: fc.integer({ min: 40, max: 1_000 }),
@@ -94,7 +94,7 @@ describe('order', () => {
       maxBlockBatches: fc.integer({ min: 1, max: 30 }),
     })
     const pools = fc.array(shape, { minLength: 1, maxLength: 30 })
-    fc.assert(
+    await fc.assert(
       fc.property(pools, limits, fc.nat(5), fc.nat(30), (shapes, limits, leavingCount, clock) => {
         const pool = shapes.map(({ follows, ...rest }, at) =>
           aBatch(`${at}`, {

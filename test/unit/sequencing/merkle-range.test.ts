@@ -41,8 +41,8 @@ test('the path of one leaf is the inclusion path of RFC 9162', () => {
   }
 })
 
-test('leaves that are not next to each other are no range', () => {
-  fc.assert(
+test('leaves that are not next to each other are no range', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 3, max: 12 }), fc.nat(), fc.nat(), (size, first, second) => {
       const leaves = leavesOf(size)
       const [a, b] = [first % size, second % size]

@@ -48,9 +48,9 @@ describe('membership', () => {
     assert.throws(() => order(twice), /two commitments of validator 0/)
   })
 
-  test('a batch is in exactly if listers of power > f list it', () => {
+  test('a batch is in exactly if listers of power > f list it', async () => {
     const sets = fc.array(fc.array(fc.constantFrom('a', 'b', 'c')), { minLength: 1, maxLength: 7 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         sets,
         fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 7, maxLength: 7 }),
@@ -116,7 +116,7 @@ describe('order', () => {
     )
   })
 
-  test('does not depend on the order of the commitments', () => {
+  test('does not depend on the order of the commitments', async () => {
     const times = fc.record({ a: fc.nat(3), b: fc.nat(3), c: fc.nat(3), d: fc.nat(3) }, { requiredKeys: [] })
     const shuffled = fc
       .array(times, { minLength: 4, maxLength: 4 })
@@ -124,14 +124,14 @@ describe('order', () => {
       .chain((commitments) =>
         fc.tuple(fc.constant(commitments), fc.shuffledSubarray(commitments, { minLength: 4, maxLength: 4 })),
       )
-    fc.assert(fc.property(shuffled, ([one, other]) => assert.deepEqual(order(one), order(other))))
+    await fc.assert(fc.property(shuffled, ([one, other]) => assert.deepEqual(order(one), order(other))))
   })
 
-  test('a fair time lies between the first and the last honest reception, whatever f Byzantine validators say', () => {
+  test('a fair time lies between the first and the last honest reception, whatever f Byzantine validators say', async () => {
     const powers = [1, 1, 1, 1, 1, 1, 1] // f = 2
     const honestTimes = fc.array(fc.integer({ min: 1000, max: 2000 }), { minLength: 3, maxLength: 5 })
     const byzantineNodes = fc.array(fc.option(fc.nat(5000)), { minLength: 2, maxLength: 2 })
-    fc.assert(
+    await fc.assert(
       fc.property(honestTimes, byzantineNodes, (honest, lies) => {
         const lists = [...honest, ...lies].map((time) => (time === null ? {} : { a: time }))
         const fairTime =
@@ -141,14 +141,14 @@ describe('order', () => {
     )
   })
 
-  test('what all honest validators received first stands first, whatever f Byzantine validators say', () => {
+  test('what all honest validators received first stands first, whatever f Byzantine validators say', async () => {
     const powers = [1, 1, 1, 1, 1, 1, 1]
     const honest = fc.array(fc.tuple(fc.integer({ min: 0, max: 99 }), fc.integer({ min: 100, max: 199 })), {
       minLength: 3,
       maxLength: 5,
     })
     const lie = fc.record({ x: fc.nat(300), y: fc.nat(300) }, { requiredKeys: [] })
-    fc.assert(
+    await fc.assert(
       fc.property(honest, fc.array(lie, { minLength: 2, maxLength: 2 }), (times, lies) => {
         const lists = [...times.map(([x, y]) => ({ x, y })), ...(lies as Record<string, number>[])]
         const ordered = order(commitmentsOf(...lists), { powers })

@@ -216,11 +216,11 @@ describe('the namespaces tree', () => {
     assert.notEqual(root, namespaceRoot([{ index: 0, id: hashOf('other') as MessageId }], sha256))
   })
 
-  test('its leaves prove themselves and their neighbours, whatever the messages', () => {
+  test('its leaves prove themselves and their neighbours, whatever the messages', async () => {
     const names = fc.array(fc.option(fc.constantFrom('a', 'b', 'c', 'd', 'e'), { nil: undefined }), {
       maxLength: 30,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(names, (namespaces) => {
         const tree = namespaceTree(sequenced(namespaces), sha256)
         const encoded = tree.leaves.map((leaf) => encodeNamespaceLeaf({ ...leaf, count: leaf.pairs.length }))

@@ -78,7 +78,7 @@ async function assertMatches(index: NamespaceIndex, chain: Chain, cut: number): 
     assert.deepEqual(await find({ high: middle, isReverse: true, limit }), downward.slice(0, limit))
   }
   const listed = []
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const query: Parameters<typeof listNamespaces>[1] = { prefix: '', after, limit: 1 + (cut % 3) }
     const page = (await index.query((view) => listNamespaces(view, query))) ?? assert.fail()
     listed.push(...page.namespaces)
@@ -100,7 +100,7 @@ async function assertUsage(index: NamespaceIndex, chain: Chain, cut: number): Pr
   })
   const patterns = cut % 2 === 0 ? ['*'] : ['ab', ...names.slice(3), 'a*', 'a']
   const found = []
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const search: Parameters<typeof findUsage>[1] = { patterns, from, to, after, limit: 1 + (cut % 7) }
     const page = (await index.queryTotals((view) => findUsage(view, search))) ?? assert.fail()
     found.push(...page.namespaces)
@@ -113,7 +113,7 @@ test('queries match the chain after any sequence of blocks, crashes and pruning,
   const block = fc.array(fc.constantFrom(undefined, 'a', 'a', ...names), { maxLength: 30, size: 'max' })
   const event = fc.constantFrom('live', 'live', 'live', 'missed', 'crash', 'prune', 'flush')
   const steps = fc.array(fc.tuple(block, event, fc.nat(500)), { maxLength: 30, size: 'max' })
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.property(steps, async (all) => {
     const [disk, chain] = [new MemoryStore(), new Chain()]
     let index = new NamespaceIndex(disk, chain, flushOften)
     await settle(index)

@@ -6,9 +6,9 @@ import { fc } from '../../support/fast-check.ts'
 /** Two entries and the log's own bytes. */
 const shortest = 226
 
-test('dead pages are those that were noted, however close to others, until what is before a page is forgotten', () => {
+test('dead pages are those that were noted, however close to others, until what is before a page is forgotten', async () => {
   const gaps = fc.array(fc.integer({ min: 0, max: 20_000_000 }), { minLength: 1, maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       gaps,
       fc.array(fc.boolean(), { minLength: 60, maxLength: 60 }),

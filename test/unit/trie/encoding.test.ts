@@ -88,9 +88,9 @@ describe('the encoding of nodes', () => {
     assert.equal(count, 4 + 7 + 2)
   })
 
-  it('finds the first bit in which two keys differ', () => {
+  it('finds the first bit in which two keys differ', async () => {
     const key = fc.uint8Array({ minLength: 32, maxLength: 32 })
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, fc.nat(32), (a, other, sharedBytes) => {
         const b = Uint8Array.from([...a.slice(0, sharedBytes), ...other.slice(sharedBytes)])
         const first = keyToBits(a).findIndex((bit, index) => bit !== bitOf(b, index))

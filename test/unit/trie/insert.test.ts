@@ -43,13 +43,13 @@ describe('inserting leaves', () => {
       assert.equal(stateRootOf(asOne.root), trie.rootHashHex)
     })
 
-    it(`gives the same root in any order and any groups: ${trie.name}`, () => {
+    it(`gives the same root in any order and any groups: ${trie.name}`, async () => {
       const orders = fc.tuple(
         fc.shuffledSubarray(leaves, { minLength: leaves.length }),
         fc.array(fc.integer({ min: 1, max: leaves.length }), { minLength: 1 }),
         fc.integer({ min: 1, max: 30_000 }),
       )
-      fc.assert(
+      await fc.assert(
         fc.property(orders, ([order, sizes, cachedBytesMax]) => {
           const built = new MemoryTrie({ cachedBytesMax, rule: eagerRule })
           for (let from = 0, group = 0; from < order.length; group += 1) {
@@ -73,11 +73,11 @@ describe('inserting leaves', () => {
     })
   }
 
-  it('gives what the rules of the canonical shape say, word for word, for keys with long common prefixes', () => {
+  it('gives what the rules of the canonical shape say, word for word, for keys with long common prefixes', async () => {
     const key = fc
       .tuple(fc.constantFrom(0x00, 0x01, 0x80, 0xff), fc.nat(31), fc.integer({ min: 0, max: 255 }))
       .map(([fill, at, byte]) => new Uint8Array(32).fill(fill).with(at, byte))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(key, { maxLength: 12 }), { maxLength: 4 }), (groups) => {
         const built = new MemoryTrie({ cachedBytesMax: 1, rule: eagerRule })
         for (const group of groups) built.insertLeaves(group.map(leafAt))

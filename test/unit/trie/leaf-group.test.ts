@@ -7,7 +7,7 @@ import { sha256 } from './memory-trie.ts'
 const key32 = fc.uint8Array({ minLength: HASH_BYTES, maxLength: HASH_BYTES })
 
 describe('a group of leaves', () => {
-  it('of a block has the key and hash of each of its messages, however large the ones before were', () => {
+  it('of a block has the key and hash of each of its messages, however large the ones before were', async () => {
     // Sizes around the longest leaf and the longest key input that fit a lane, and beyond them.
     const size = fc.oneof(
       fc.integer({ min: 0, max: 40 }),
@@ -16,7 +16,7 @@ describe('a group of leaves', () => {
       fc.constant(5_000),
     )
     const data = fc.tuple(size, key32).map(([bytes, pattern]) => new Uint8Array(Buffer.alloc(bytes, pattern)))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(data, { maxLength: 70, size: 'max' }),
         fc.integer({ min: 1, max: 2 ** 40 }),
@@ -34,14 +34,14 @@ describe('a group of leaves', () => {
     )
   })
 
-  it('is sorted by key, and of equal keys keeps the first', () => {
+  it('is sorted by key, and of equal keys keeps the first', async () => {
     const lateDifference = key32.map((key) => key.fill(7, 0, 31))
     const leaf = fc.record({
       key: fc.oneof(key32, lateDifference),
       leafHash: key32,
       reference: fc.record({ height: fc.nat(), index: fc.nat() }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(leaf, { maxLength: 60 }),
         fc.array(fc.nat(59), { maxLength: 20 }),

@@ -62,7 +62,7 @@ describe('pages in memory', () => {
     assert.ok(missed < 300, `${missed} reads`)
   })
 
-  it('are those that the latest trie leads to: a version that was replaced takes no room', () => {
+  it('are those that the latest trie leads to: a version that was replaced takes no room', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 30 }), { minLength: 10, maxLength: 40 })
     const rule = fc.record({
       dirtyBytesMax: fc.constantFrom(1, 20_000),
@@ -71,7 +71,7 @@ describe('pages in memory', () => {
       pieceBytes: fc.constantFrom(1, 5_000, 1e9),
       slackBytes: fc.constantFrom(0, 10_000, 1e9),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(rule, fc.constantFrom(8_000, 40_000, 1e9), sizes, (chosen, cachedBytesMax, groups) => {
         const trie = new MemoryTrie({ rule: chosen, cachedBytesMax })
         for (const [at, size] of groups.entries()) {
@@ -122,7 +122,7 @@ describe('the bytes of a page', () => {
   const bytes32 = fc.uint8Array({ minLength: 32, maxLength: 32 })
   const height = fc.oneof(fc.nat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 48 - 1))
 
-  it('give entries back, to the last height, index and number', () => {
+  it('give entries back, to the last height, index and number', async () => {
     const index = fc.oneof(fc.nat(), fc.constantFrom(0, 2 ** 31, 2 ** 32 - 1))
     const leaf = fc.record({ bit: fc.constant(KEY_BITS), index, id: fc.constant(undefined) })
     const page = fc.record({ bit: fc.integer({ min: 1, max: 255 }), index: fc.constant(0), id: height })
@@ -133,7 +133,7 @@ describe('the bytes of a page', () => {
       newest: height,
       is: fc.oneof(leaf, page),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { minLength: 1, maxLength: 16 }), (all) => {
         const bytes = new Uint8Array(all.length * ENTRY_BYTES)
         const below = all.map(({ is }) => (is.id === undefined ? undefined : new PageRef(is.id, undefined)))

@@ -143,8 +143,8 @@ describe('reading the JSON of a proof', () => {
     assert.equal(parseProofJson('{"nodes":'.repeat(100_000)).ok, false)
   })
 
-  it('never throws, whatever the JSON', () => {
-    fc.assert(
+  it('never throws, whatever the JSON', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         assert.equal(parseProofJson(value).ok, false)
         assert.equal(parseProofJson(JSON.stringify(value)).ok, false)
@@ -152,18 +152,18 @@ describe('reading the JSON of a proof', () => {
         assert.equal(parseAbsenceProofJson(JSON.stringify(value)).ok, false)
       }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: codePoint }), (text) => assert.equal(parseProofJson(text).ok, false)),
     )
   })
 
-  it('reads no text that JSON.parse reads otherwise', () => {
+  it('reads no text that JSON.parse reads otherwise', async () => {
     const cut = fc.tuple(
       fc.nat(SMALL.length),
       fc.nat(8),
       fc.constantFrom('', ',', '"', '[', '}', '0', 'null', ' '),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(cut, ([at, removed, put]) => {
         const text = SMALL.slice(0, at) + put + SMALL.slice(at + removed)
         const reading = parseProofJson(text)

@@ -77,10 +77,10 @@ describe('verifying an inclusion proof', () => {
     }
   })
 
-  it('never throws on any JSON', () => {
+  it('never throws on any JSON', async () => {
     const { trie, data } = smallTrie()
     const rootHash = unhex(stateRootOf(trie.root))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), (proof) => {
         assert.deepEqual(verifyInclusion({ rootHash, data, proof }), { ok: false, reason: 'malformed' })
         assert.deepEqual(verifyAbsence({ rootHash, key: data, proof }), { ok: false, reason: 'malformed' })

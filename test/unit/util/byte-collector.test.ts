@@ -3,10 +3,10 @@ import { test } from 'node:test'
 import { ByteCollector, isFragmented } from '../../../src/util/byte-collector.ts'
 import { fc } from '../../support/fast-check.ts'
 
-test('a collector returns its pieces in order, and is empty afterwards', () => {
+test('a collector returns its pieces in order, and is empty afterwards', async () => {
   const collector = new ByteCollector()
   const lists = fc.array(fc.uint8Array(), { maxLength: 200, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (pieces) => {
       for (const piece of pieces) collector.add(piece)
       const expected = Buffer.concat(pieces)

@@ -12,8 +12,8 @@ const aFrame = fc
   .tuple(fc.integer({ min: 1, max: 7 }), fc.uint8Array({ maxLength: 300 }))
   .map(([tag, body]) => Uint8Array.from([tag, ...body]))
 
-test('frames come out of a bundle as they went in, and one alone is not wrapped', () => {
-  fc.assert(
+test('frames come out of a bundle as they went in, and one alone is not wrapped', async () => {
+  await fc.assert(
     fc.property(fc.array(aFrame, { minLength: 1, maxLength: 20 }), (frames) => {
       const bytes = encodeBundle(frames)
       assert.deepEqual(decodeBundle(bytes), frames)

@@ -42,9 +42,9 @@ test('counts neither larger pieces, nor those without payload, nor other frames'
     assert.equal(takenOf(pieces, frame, 30_000), 30_000)
 })
 
-test('finds the frames however their bytes are cut', () => {
+test('finds the frames however their bytes are cut', async () => {
   const lengths = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 50 })
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.array(fc.nat(3_000)), (sizes, cuts) => {
       const bytes = new Uint8Array(Buffer.concat(sizes.map((size) => frameOf(data, size))))
       const whole = new TinyPieces(() => 0)

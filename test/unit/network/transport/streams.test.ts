@@ -8,9 +8,9 @@ function encoded(records: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(records.map((record) => encode.single(record).subarray())))
 }
 
-test('records come out as they went in, however their bytes are cut', () => {
+test('records come out as they went in, however their bytes are cut', async () => {
   const aRecord = fc.uint8Array({ maxLength: 300 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(aRecord, { maxLength: 8 }), fc.array(fc.nat(500)), (records, cuts) => {
       const bytes = encoded(records)
       const parser = new RecordParser(300)

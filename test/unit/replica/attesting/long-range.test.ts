@@ -40,7 +40,7 @@ test('EA10: a long range is complete across an upgrade, set changes and eras, an
   const height = fc.integer({ min: 1, max: tip })
   const name = fc.constantFrom('busy', 'rare', 'rare', 'some', 'none', 'diseq/span/1')
   await fc.assert(
-    fc.asyncProperty(name, height, height, fc.nat(600), async (namespace, a, b, kilobytes) => {
+    fc.property(name, height, height, fc.nat(600), async (namespace, a, b, kilobytes) => {
       const [from, limit] = [Math.min(a, b), { walkMaxBytes: 1_000 * kilobytes }]
       const range = there(await read(namespace, from, Math.max(a, b), limit))
       assert.deepEqual(range, expected(namespace, from, range.to))

@@ -111,7 +111,7 @@ test('a batch that is kept again during its deletion is written after that delet
 test('the disk has exactly the batches that were promised and still have a reason, in whatever order writes land', async () => {
   const step = fc.tuple(fc.constantFrom('accept', 'sign', 'leave', 'final', 'complete'), fc.nat(1))
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
       const { batches, mempool, disk, writes, complete, pool } = anOwner()
       let height = 1
       /** The height until which each promised batch is kept outside the pool. */
@@ -139,7 +139,7 @@ test('the disk has exactly the batches that were promised and still have a reaso
         }
       }
       finalize()
-      for (await turn(); writes.length > 0; ) await complete(writes.length - 1)
+      for (await turn(); writes.length > 0;) await complete(writes.length - 1)
       assert.deepEqual([broken, [...disk.keys()].sort()], [[], [...promised.keys()].sort()])
     }),
   )

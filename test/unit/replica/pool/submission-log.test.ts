@@ -196,7 +196,7 @@ test('after a power cut at any moment, every acknowledged message is restored, b
   const chain = await ChainBuilder.create()
   const step = fc.tuple(fc.constantFrom('send', 'send', 'send', 'time', 'vote', 'land', 'land'), fc.nat(2))
   const run = fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
       const disk = new Map()
       const log = new Map()
       const writes = []

@@ -145,7 +145,7 @@ describe('SigningRecord: crashes and damage', () => {
       crashAt: fc.option(fc.nat({ max: 400 }), { freq: 3, nil: undefined }),
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 60 }), async (stepsTaken) => {
+      fc.property(fc.array(step, { minLength: 20, maxLength: 60 }), async (stepsTaken) => {
         const options = { compactAboveBytes: 1500 }
         const file = new MemoryRecordFile()
         let record = await openRecord(file, options)
