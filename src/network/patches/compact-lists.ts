@@ -2,7 +2,6 @@
 // input in them, in the pieces that the sender chose. Small pieces cost many times their size, and consuming a long list
 // takes quadratic time. Some of the lists are out of reach, so this patches their class, of which each package may have
 // its own copy.
-import type { StreamMuxerFactory } from '@libp2p/interface'
 import { decode } from 'it-length-prefixed'
 import { isFragmented, joined } from '../../util/byte-collector.ts'
 
@@ -46,28 +45,7 @@ export function compactGossipLists(): void {
   compactListsLike(record)
 }
 
-/** Private members of Yamux's muxer. */
-interface DecodingMuxer {
-  readonly decoder?: { readonly buffer: ByteList }
-  onData(data: unknown): void
-}
-
-/** Wraps Yamux to keep an unfinished frame compact, and to close the connection if it exceeds `frameBytesMax`. The
- *  library compares a frame with its stream's window only when all of it has arrived, which may be 4 GiB later. */
-export function withBoundedFrames(factory: StreamMuxerFactory, frameBytesMax: number): StreamMuxerFactory {
-  return {
-    protocol: factory.protocol,
-    createStreamMuxer: (connection) => {
-      const muxer = factory.createStreamMuxer(connection)
-      const decoding = muxer as unknown as DecodingMuxer
-      const unfinished = decoding.decoder?.buffer
-      compactListsLike(unfinished)
-      const onData = decoding.onData.bind(muxer)
-      decoding.onData = (data) => {
-        onData(data)
-        if ((unfinished?.byteLength ?? 0) > frameBytesMax) throw new Error('a frame exceeds every window')
-      }
-      return muxer
-    },
-  }
+/** Patches the list in which a Yamux muxer collects a frame. */
+export function compactFrames(muxer: object): void {
+  compactListsLike((muxer as { decoder?: { buffer?: unknown } }).decoder?.buffer)
 }

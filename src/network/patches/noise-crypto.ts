@@ -29,7 +29,7 @@ export const noiseCrypto: ICryptoInterface = {
     cipher.setAAD(ad, { plaintextLength: plaintext.byteLength })
     const pieces = [cipher.update(joined(plaintext)), cipher.final(), cipher.getAuthTag()]
     if (plaintext instanceof Uint8Array) return new Uint8Array(Buffer.concat(pieces))
-    // whole-packets.ts joins the pieces, together with the packet's length.
+    // The TCP transport writes the pieces and the packet's length in one system call.
     const sealed = plaintext.sublist(0, 0)
     sealed.appendAll(pieces)
     return sealed

@@ -1,7 +1,7 @@
 // Rate limit for tiny Yamux frames. Each frame costs about as much CPU time as a large one, and no byte limit would stop
 // a peer that sends single bytes. So a connection with too many tiny frames is closed. The data itself passes through
 // unchanged; compact-lists.ts bounds its memory.
-import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
+import type { MessageStream } from '@libp2p/interface'
 import { TokenBucket } from '../../util/token-bucket.ts'
 
 /** Frames with a smaller payload count as tiny. DISEQ's smallest are votes, and libp2p sends only a few while opening a
@@ -30,7 +30,7 @@ export class TinyPieces {
 
   /** Whether the connection may continue after these bytes. */
   feed(bytes: Uint8Array): boolean {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#payloadLeft > 0) {
         const skipped = Math.min(this.#payloadLeft, bytes.length - at)
         this.#payloadLeft -= skipped
@@ -52,22 +52,8 @@ export class TinyPieces {
   }
 }
 
-/** Wraps a muxer to close connections with too many tiny frames. @param onCut called for each closed connection. */
-export function withoutTinyPieces(
-  factory: StreamMuxerFactory,
-  { now, onCut }: { readonly now: () => number; readonly onCut: () => void },
-): StreamMuxerFactory {
-  return {
-    protocol: factory.protocol,
-    createStreamMuxer: (connection) => {
-      const muxer = factory.createStreamMuxer(connection)
-      watch(connection, new TinyPieces(now), onCut)
-      return muxer
-    },
-  }
-}
-
-function watch(connection: MessageStream, pieces: TinyPieces, onCut: () => void): void {
+/** Closes a connection once it has too many tiny frames, and then calls `onCut`. */
+export function limitTinyPieces(connection: MessageStream, pieces: TinyPieces, onCut: () => void): void {
   const onMessage = ({ data }: { data: Uint8Array | Iterable<Uint8Array> }) => {
     for (const bytes of data instanceof Uint8Array ? [data] : data) {
       if (pieces.feed(bytes)) continue

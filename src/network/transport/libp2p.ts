@@ -3,21 +3,28 @@ import { noise } from '@chainsafe/libp2p-noise'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { type GossipSub, type GossipsubOpts, gossipsub } from '@libp2p/gossipsub'
 import { type Identify, identify } from '@libp2p/identify'
-import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
+import type {
+  Connection,
+  ConnectionGater,
+  Libp2p,
+  MessageStream,
+  MultiaddrConnection,
+  StreamMuxerFactory,
+} from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
+import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { boundPings } from '../patches/bounded-ping.ts'
-import { compactGossipLists, compactListsLike, withBoundedFrames } from '../patches/compact-lists.ts'
+import { compactFrames, compactGossipLists, compactListsLike } from '../patches/compact-lists.ts'
 import { withStreams } from '../patches/encrypter.ts'
+import { negotiateLazily } from '../patches/lazy-negotiation.ts'
 import { forwardAlwaysTo } from '../patches/listed-peers.ts'
-import { quietYamux } from '../patches/muxer.ts'
 import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
 import { openSideBySide } from '../patches/outbound-streams.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
-import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
+import { limitTinyPieces, TinyPieces } from '../patches/tiny-pieces.ts'
 import { announceGuards } from '../patches/user-agent.ts'
-import { sendWholePackets } from '../patches/whole-packets.ts'
 import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
 import type { AnnouncedDenial, Guards, Libp2pMetrics } from '../ports.ts'
@@ -67,20 +74,43 @@ const pingTimeoutMaxMs = 20_000
 /** New connections per second from one address, which a whole network may share. */
 const inboundPerHostPerSecond = 50
 
-const readBufferBytesMax = 8 * MiB
 /** Interval of the muxer's pings on every connection. */
 const keepAliveMs = 30_000
 
-const muxer = quietYamux({
+const createYamux = yamux({
   keepAliveInterval: keepAliveMs,
   maxInboundStreams: 256,
   maxOutboundStreams: 256,
   streamOptions: {
     // Data still in flight to a paused reader must fit in its buffer, or the stream is reset (streams.ts).
     maxStreamWindowSize: 4 * MiB,
-    maxReadBufferLength: readBufferBytesMax,
+    maxReadBufferLength: 8 * MiB,
   },
 })
+
+function patchedYamux({ onTinyPieces = () => {} }: NodeOptions): StreamMuxerFactory {
+  const factory = createYamux()
+  return {
+    protocol: factory.protocol,
+    createStreamMuxer: (connection) => {
+      const muxer = factory.createStreamMuxer(connection)
+      negotiateLazily(muxer)
+      compactFrames(muxer)
+      limitTinyPieces(connection, new TinyPieces(() => performance.now()), onTinyPieces)
+      return muxer
+    },
+  }
+}
+
+/** Noise calls `send` once for each packet. */
+function countingPackets<Stream extends MessageStream>(stream: Stream, { onPacket }: NodeOptions): Stream {
+  const send = stream.send.bind(stream)
+  stream.send = (data) => {
+    onPacket?.()
+    return send(data)
+  }
+  return stream
+}
 
 /** The IP address at the other end. The library's `remoteAddr` keeps the DNS name that was dialled.
  *  @throws if this version of the library hides the socket elsewhere. */
@@ -142,18 +172,12 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
         raw: (stream) => {
           // All streams and Noise's decoder use this list's class.
           compactListsLike((stream as { readBuffer?: unknown }).readBuffer)
-          return sendWholePackets(stream, options.onPacket)
+          return countingPackets(stream, options)
         },
         secured: (stream) => decryptingJoined(readingQuietly(stream)),
       }),
     ],
-    streamMuxers: [
-      () =>
-        withoutTinyPieces(withBoundedFrames(muxer(), readBufferBytesMax), {
-          now: () => performance.now(),
-          onCut: options.onTinyPieces ?? (() => {}),
-        }),
-    ],
+    streamMuxers: [() => patchedYamux(options)],
     connectionGater: gater,
     connectionManager: {
       maxConnections,

@@ -326,14 +326,26 @@ test('libp2p input in the smallest pieces costs little more than its bytes', (t)
       assert(!socket.destroyed)
     })
 
-    await t.test('a Yamux frame that arrives byte by byte, until it exceeds every window', async () => {
-      const head = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff)
-      const frame = Buffer.concat([head, Buffer.alloc(sizeUpTo(4 * 2 ** 20))])
-      await assertCheap(t, frame.length, async () => {
-        for (const byte of frame) accepted.muxer.onData(Buffer.alloc(1, byte))
-      })
-      assert.equal(accepted.status, 'open')
-      connection.muxer.maConn.send(new Uint8Array(8 * 2 ** 20))
-      await waitFor('the connection is closed', () => accepted.status !== 'open', { timeoutMs: 60_000 })
-    })
+    await t.test(
+      'a Yamux frame that arrives byte by byte; one that exceeds every window is refused',
+      async () => {
+        const windowBytes = 4 * 2 ** 20
+        const headOf = (length: number) => {
+          const head = Buffer.alloc(12)
+          head.writeUInt32BE(0xffff, 4)
+          head.writeUInt32BE(length, 8)
+          return head
+        }
+        const frame = Buffer.concat([headOf(windowBytes), Buffer.alloc(sizeUpTo(windowBytes - 1_000))])
+        await assertCheap(t, frame.length, async () => {
+          for (const byte of frame) accepted.muxer.onData(Buffer.alloc(1, byte))
+        })
+        assert.equal(accepted.status, 'open')
+
+        const other = await aStartedNode(t, 4)
+        const refused = await other.dial(there.getMultiaddrs())
+        refused.muxer.maConn.send(headOf(windowBytes + 1))
+        await waitFor('the connection is closed', () => refused.status !== 'open')
+      },
+    )
   }))

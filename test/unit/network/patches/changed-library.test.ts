@@ -8,15 +8,10 @@ import { relayExceptTo } from '../../../../src/network/patches/skipped-peers.ts'
 import { negotiateLazily } from '../../../../src/network/patches/lazy-negotiation.ts'
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
 import { publishAlwaysTo } from '../../../../src/network/patches/mesh-publishing.ts'
-import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
 import { remoteHostOf, transportOf } from '../../../../src/network/transport/libp2p.ts'
 import { setReading } from '../../../../src/network/transport/metering.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
-
-test('the Yamux patch throws if the muxer has no send method', () => {
-  assert.throws(() => holdWindowUpdates({}), /Yamux has no method send/)
-})
 
 test('the patch of byte lists throws if a list is missing or has other members', () => {
   for (const list of [undefined, { bufs: [] }, { appendAll() {} }])
