@@ -22,7 +22,7 @@ export async function bundle(sources, { from, to }) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node22.18',
+    target: 'node26',
     chunkNames: `${shelf}/[hash]`,
     external: unbundled,
     plugins: [{ name: 'own files', setup: (own) => keepOwnFiles(own, from) }],

@@ -21,7 +21,7 @@ export async function commonJsOf(entries, { from, to }) {
     splitting: true,
     format: 'esm',
     platform: 'neutral',
-    target: 'node22.18',
+    target: 'node26',
     chunkNames: 'shared/[hash]',
     external: ['node:*'],
     metafile: true,

@@ -1,5 +1,4 @@
-// Runs `npm ci` if node_modules does not match package-lock.json. Plain JavaScript for any Node from 20 on, because it
-// runs before anything is installed.
+// Runs `npm ci` if node_modules does not match package-lock.json. It runs before anything is installed.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
@@ -15,7 +14,6 @@ export async function installWhatIsMissing() {
   if (isInstalled()) return
   const wanted = neededFiles()
   console.error(`Installing ${wanted.length} packages with npm ci (first run only; takes a minute or two) …`)
-  // Errors only. npm would otherwise warn that the machine's Node is older than the one it is about to install.
   const args = ['ci', '--loglevel=error', '--no-audit', '--no-fund', '--no-progress']
   const npmScript = process.env.npm_execpath
   const stdio = ['ignore', 'pipe', 'pipe']

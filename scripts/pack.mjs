@@ -20,7 +20,7 @@ const examplesManifest = {
     '@ethereumjs/vm': devDependencies['@ethereumjs/vm'],
     '@noble/hashes': dependencies['@noble/hashes'],
     pg: '8.23.1',
-    viem: '2.58.13',
+    viem: '2.58.24',
   },
 }
 
@@ -48,7 +48,7 @@ function rewrite(path) {
 }
 
 function findEntry(tar, path) {
-  for (let start = 0; tar[start] > 0; ) {
+  for (let start = 0; tar[start] > 0;) {
     const size = Number.parseInt(tar.toString('ascii', start + field.size, start + field.size + 12), 8)
     const end = start + blockBytes + padded(size)
     if (tar.toString('utf8', start, start + path.length + 1) === `${path}\0`) return { start, end }

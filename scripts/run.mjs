@@ -1,5 +1,5 @@
 // `npm start` and the test scripts for a fresh clone: installs and builds missing parts, then runs them
-// with the pinned Node. Needs only npm and Node from 20 on.
+// with the pinned Node. Needs only npm and Node.
 import { spawn } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'

@@ -31,17 +31,35 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
-      # The runner has Go, Rust, Maven, a JDK and Docker.
-      - name: Install micromamba and ev-node's testapp
+          node-version: 26
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
+        with:
+          go-version: '1.27'
+          cache: false
+      - uses: actions/setup-java@d1374f8ac74474200d16ef8ecee22c7ae7a51880 # v6.3.0
+        with:
+          distribution: temurin
+          java-version: 25
+      - run: rustup default 1.100
+      # The runner has Docker.
+      - name: Install Maven, micromamba and ev-node's testapp
         working-directory: ${{ runner.temp }}
         run: |
           mkdir bin
+          curl -fsS https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz | tar xz
+          ln -s "$PWD/apache-maven-3.10.3/bin/mvn" bin/
           "$CONDA/bin/conda" create --yes --quiet --prefix ./mamba --override-channels --channel conda-forge micromamba
           ln -s "$PWD/mamba/bin/micromamba" bin/
           git clone --quiet --depth 1 --branch v1.2.3 https://github.com/evstack/ev-node
           go build -C ev-node/apps/testapp -o "$PWD/bin/testapp" .
           echo "$PWD/bin" >>"$GITHUB_PATH"
+      - name: Install GCC
+        run: |
+          "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/gcc" --override-channels --channel conda-forge gcc=16
+          echo "$RUNNER_TEMP/gcc/bin" >>"$GITHUB_PATH"
       # As root, for network namespaces and system packages.
       - run: >-
           sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "JAVA_HOME=$JAVA_HOME" CI=true

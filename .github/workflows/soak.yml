@@ -35,7 +35,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version: 26
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version-file: .python-version
+      - name: Install GCC
+        run: |
+          "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/gcc" --override-channels --channel conda-forge gcc=16
+          echo "$RUNNER_TEMP/gcc/bin" >>"$GITHUB_PATH"
       # As root, for network namespaces and system packages.
       - run: >-
           sudo env "PATH=$PATH" CI=true CHROMIUM_PATH=/usr/bin/google-chrome

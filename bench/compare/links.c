@@ -43,10 +43,10 @@ static struct uplink *uplink_of_owner(uint32_t ports) {
   char command[80], line[512] = "";
   snprintf(command, sizeof command, "ss -Htnp 'sport = :%u and dport = :%u'", ports >> 16, ports & 0xffff);
   FILE *output = popen(command, "r");
-  if (output == NULL) fail("ss");
-  const char *field = fgets(line, sizeof line, output) == NULL ? NULL : strstr(line, "pid=");
+  if (output == nullptr) fail("ss");
+  const char *field = fgets(line, sizeof line, output) == nullptr ? nullptr : strstr(line, "pid=");
   if (pclose(output) != 0) fail("ss");
-  int pid = field == NULL ? 0 : atoi(field + 4);
+  int pid = field == nullptr ? 0 : atoi(field + 4);
   for (int at = 0; at < uplink_count; at++)
     if (uplinks[at].pid == pid) return &uplinks[at];
   if (uplink_count == uplinks_max) fail("too many processes");
@@ -75,10 +75,10 @@ static void take(const struct packet *packet, double delay_ms, double bytes_per_
   if (uplink->free_at_ms - time_ms > (delay_ms > queue_min_ms ? delay_ms : queue_min_ms)) return;
   uplink->free_at_ms += packet->size / bytes_per_ms;
   struct packet *queued = malloc(sizeof *queued);
-  if (queued == NULL) fail("malloc");
+  if (queued == nullptr) fail("malloc");
   *queued = *packet;
   queued->due_ms = uplink->free_at_ms + delay_ms;
-  *(uplink->first == NULL ? &uplink->first : &uplink->last->next) = queued;
+  *(uplink->first == nullptr ? &uplink->first : &uplink->last->next) = queued;
   uplink->last = queued;
 }
 
@@ -88,12 +88,12 @@ static int deliver(int device) {
   int wait_ms = -1;
   for (struct uplink *uplink = uplinks; uplink < uplinks + uplink_count; uplink++) {
     struct packet *packet;
-    while ((packet = uplink->first) != NULL && packet->due_ms <= time_ms) {
+    while ((packet = uplink->first) != nullptr && packet->due_ms <= time_ms) {
       if (write(device, packet->bytes, packet->size) < 0) fail("write");
       uplink->first = packet->next;
       free(packet);
     }
-    if (packet != NULL && (wait_ms < 0 || packet->due_ms - time_ms < wait_ms)) wait_ms = packet->due_ms - time_ms + 1;
+    if (packet != nullptr && (wait_ms < 0 || packet->due_ms - time_ms < wait_ms)) wait_ms = packet->due_ms - time_ms + 1;
   }
   return wait_ms;
 }
@@ -108,7 +108,7 @@ int main(int count, char **args) {
   dprintf(STDOUT_FILENO, "ready\n");
   struct pollfd inputs[] = { { .fd = device, .events = POLLIN }, { .fd = STDIN_FILENO, .events = POLLIN } };
   while (inputs[1].revents == 0) {
-    struct packet packet = { .next = NULL };
+    struct packet packet = { .next = nullptr };
     // A bounded number, so that a fast sender does not hold up deliveries.
     for (int left = 256; left > 0 && (packet.size = read(device, packet.bytes, packet_max_bytes)) > 0; left--)
       take(&packet, delay_ms, bytes_per_ms);

@@ -108,7 +108,7 @@ async function startLinks(args: readonly string[]): Promise<ChildProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'diseq-links-'))
   try {
     const program = join(folder, 'links')
-    run('cc', ['-O2', '-o', program, source])
+    run('cc', ['-std=gnu23', '-O2', '-o', program, source])
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const { done } = await child.stdout[Symbol.asyncIterator]().next()
     if (done === true) throw new Failure('real TCP links need access to /dev/net/tun')

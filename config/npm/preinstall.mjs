@@ -1,5 +1,5 @@
-// Aborts `npm install -g` on a Node that is too old for the CLI; npm itself only warns. A clone installs its own Node, and
-// a program may need only the browser client, so other installs proceed.
+// Aborts `npm install -g` on a Node that is too old for the CLI; npm itself only warns. A program may need only the
+// browser client, so other installs proceed.
 import { readFileSync } from 'node:fs'
 
 const { engines } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))

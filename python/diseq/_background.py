@@ -79,11 +79,10 @@ class Background:
         self.loop: asyncio.AbstractEventLoop = self._private.loop
         self.records: deque[tuple[int, str]] = deque(maxlen=1_000)
         self._key, self._process = key, os.getpid()
-        # Python runs no other thread during its last finalizers, and 3.12.1 starts none in `atexit`. The callers then
-        # take turns at running the loop.
-        self._without_thread: threading.Lock | None = None
-        if sys.is_finalizing() or not self._start_thread():
-            self._without_thread = threading.Lock()
+        # Python runs no other thread during its last finalizers. The callers then take turns at running the loop.
+        self._without_thread = threading.Lock() if sys.is_finalizing() else None
+        if not self._without_thread:
+            threading.Thread(target=self._serve, name='diseq', daemon=True).start()
 
     def run(self, work: Work[T]) -> T:
         """Blocks until the work has ended. An interruption, such as Ctrl-C, cancels it."""
@@ -112,15 +111,6 @@ class Background:
             self._has_ended(ended)
             raise
         self.emit_records()
-
-    def _start_thread(self) -> bool:
-        try:
-            threading.Thread(target=self._serve, name='diseq', daemon=True).start()
-        except RuntimeError:
-            if threading.main_thread().is_alive():
-                raise
-            return False
-        return True
 
     def _serve(self) -> None:
         # Several callers may have made one at the same time.

@@ -7,7 +7,6 @@ It also reports the failures that no call raises (docs/protocol.md, rule CL5). T
 import asyncio
 import logging
 import math
-import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -202,7 +201,7 @@ class Failover:
             return await node.respond(request, self.genesis_hash)
         except asyncio.CancelledError:
             is_abandoned = watch and watch[0].done() and not watch[0].cancelled()
-            if not is_abandoned or (sys.version_info >= (3, 11) and caller.uncancel()):
+            if not is_abandoned or caller.uncancel():
                 raise
             raise UnavailableError(f'{node.url} {watch[0].result()}', code='unreachable', node=node.url) from None
         finally:

@@ -19,7 +19,6 @@ from ._queue import Queue
 from ._verifier.encodings import decode_header
 from ._verifier.responses import Response
 from ._verifier.strict_json import base64_of
-from ._verifier.tasks import with_timeout
 
 States = dict[str, dict[str, Any]]
 """By message id."""
@@ -53,7 +52,7 @@ class Lookups:
         if not ids:
             return {}
         others = [node for node in self._failover.nodes if not link or node is not link.node]
-        asks = [with_timeout(self.at_node(node, ids), _SURVEY_SECONDS) for node in others]
+        asks = [asyncio.wait_for(self.at_node(node, ids), _SURVEY_SECONDS) for node in others]
         asks += [self.at_link(link, ids, is_proven=True)] if link else []
         answers = await asyncio.gather(*asks, return_exceptions=True)
         if link and isinstance(answers[-1], UnavailableError | VerificationError):

@@ -7,6 +7,7 @@ import re
 import struct
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
@@ -48,14 +49,10 @@ class Message:
         if self.expires_at is not None:
             _require_integer('expires_at', self.expires_at, bits=53)
 
-    @property
+    @cached_property
     def id(self) -> str:
         """64 hex digits."""
-        # Before Python 3.12, `cached_property` takes a global lock, which a fork or a signal handler may find held.
-        known: str | None = self.__dict__.get('id')
-        if known is None:
-            known = self.__dict__['id'] = hashlib.sha256(encode(self)).hexdigest()
-        return known
+        return hashlib.sha256(encode(self)).hexdigest()
 
     def to_text(self) -> str:
         """One line of JSON with all fields and the id, to store. TypeScript's `messageFromText` reads it too."""

@@ -34,7 +34,7 @@ from ._replica_store import Application
 from ._signing import Sender
 from ._tasks import Work
 from ._verifier.iterators import ResumableIterator
-from ._verifier.tasks import in_thread, stop, with_timeout
+from ._verifier.tasks import in_thread, stop
 
 if TYPE_CHECKING:
     import sqlite3
@@ -382,7 +382,7 @@ class AsyncReplica(ReplicaCore):
         attempts = count(1)
         while isinstance(found := self._poll(find, deadline, attempts), Pause):
             with suppress(asyncio.TimeoutError):
-                await with_timeout(self._change.wait(), found.seconds)
+                await asyncio.wait_for(self._change.wait(), found.seconds)
         return found
 
 

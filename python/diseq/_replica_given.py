@@ -32,7 +32,7 @@ class UnwatchedUseError(Exception):
 class GivenConnection:
     def __init__(self, given: sqlite3.Connection, own: sqlite3.Connection) -> None:
         self._given, self._is_own, self._is_in_use = given, given is own, False
-        # From CPython 3.11, a connection has an `lru_cache` of statements, which counts their executions. Without one,
+        # In CPython, a connection has an `lru_cache` of statements, which counts their executions. Without one,
         # every page is watched.
         self._count = next((each.cache_info for each in gc.get_referents(given) if hasattr(each, 'cache_info')), None)
 

@@ -145,7 +145,7 @@ class _EntryWithoutNul(Entry):
 
 
 def _entry_with(entry: Entry, content: bytes) -> Entry:
-    """The message as `apply` sees it. Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid
+    """The message as `apply` sees it. Many SQL functions cut text at a NUL, so it is replaced as an invalid
     byte is."""
     has_nul = 0 in content or '\0' in entry.namespace
     if content is entry.content and not has_nul:

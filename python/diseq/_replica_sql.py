@@ -45,7 +45,7 @@ def missing_owner(user: str) -> TypeError:
 
 
 def is_busy(error: BaseException | None) -> bool:
-    """Whether another connection's lock, or an unfinished query, is in the way. Python 3.10 has no error codes."""
+    """Whether another connection's lock, or an unfinished query, is in the way."""
     return str(error) == 'database is locked'
 
 

@@ -6,7 +6,6 @@ src/client/sqlite/strict.ts is its counterpart.
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
@@ -87,7 +86,7 @@ class Strictness:
             self._has_denied = False
             # SQLAlchemy closes a connection that it cannot roll back.
             with suppress(self._db.ProgrammingError):
-                self._db.set_authorizer(None if sys.version_info >= (3, 11) else lambda *_: _SQLITE_OK)
+                self._db.set_authorizer(None)
 
     def require_no_denial(self) -> None:
         """A denial counts even if the rule has caught its error."""

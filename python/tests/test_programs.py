@@ -207,12 +207,9 @@ class Programs(unittest.TestCase):
         self.assertEqual(set(self.node.stored), {b'log', b'source', b'item', b'finalizer', b'last'})
 
     def test_a_client_is_first_used_after_the_main_thread_has_ended(self) -> None:
-        refusing = 'threading.Thread.start = lambda _: exec("raise RuntimeError")'
         for code in [
             "atexit.register(send, 'late')",
             "threading.Thread(target=lambda: (threading.main_thread().join(), send('late'))).start()",
-            # As in Python 3.12.1.
-            f"{refusing}; atexit.register(send, 'late')",
         ]:
             with self.subTest(code):
                 self.node = FakeNode(self)

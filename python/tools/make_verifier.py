@@ -7,6 +7,11 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 SOURCES, TARGET = ROOT / 'diseq/_verifier', ROOT / 'diseq_verify.py'
+# pip checks the version for the package, but nothing does for a copy of the file.
+VERSION_CHECK = """
+if sys.version_info < (3, 15):
+    print(f'diseq-verify requires Python 3.15 or newer, but this is {sys.version.split()[0]}.', file=sys.stderr)
+    sys.exit(2)"""
 
 
 class Module:
@@ -77,6 +82,7 @@ def generate() -> str:
         '# Generated from python/diseq/_verifier by python/tools/make_verifier.py. Do not edit.',
         f'"""{modules["main"].doc}"""',
         *imports,
+        VERSION_CHECK,
     ]
     tail = "if __name__ == '__main__':\n    sys.exit(main())\n"
     return '\n\n\n'.join(['\n'.join(head), *(module.section() for module in modules.values()), tail])

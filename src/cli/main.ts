@@ -5,14 +5,13 @@
 // Without a listener, SIGUSR1 opens Node's debugger, and with it this process's keys and tokens, to every local user.
 process.on('SIGUSR1', () => undefined)
 
-const needed = [22, 18] as const
+const neededMajor = 26
 /** Grace period for background work to finish after the command is done. */
 const lingerMs = 1_000
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 
-if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
+if (Number.parseInt(process.versions.node, 10) < neededMajor) {
   process.stderr.write(
-    `diseq requires Node ${needed.join('.')} or newer, but this is ${process.version}; upgrade Node (in a checkout, "npm start" installs its own).\n`,
+    `diseq requires Node ${neededMajor} or newer, but this is ${process.version}; upgrade Node first.\n`,
   )
   process.exitCode = 2
 } else {

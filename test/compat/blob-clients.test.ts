@@ -33,6 +33,7 @@ const manifest = `[package]
 name = "rollup"
 version = "0.0.0"
 edition = "2024"
+rust-version = "1.100"
 
 [profile.dev]
 debug = false
@@ -42,14 +43,14 @@ incremental = false
 celestia-rpc = { version = "=1.3.0", default-features = false }
 celestia-types = "=1.3.0"
 futures-util = "=0.3.34"
-serde_json = "=1.0.157"
-tokio = { version = "=1.55.0", features = ["macros", "rt-multi-thread", "time"] }
+serde_json = "=1.0.158"
+tokio = { version = "=1.55.1", features = ["macros", "rt-multi-thread", "time"] }
 `
 
 const clients: readonly { readonly name: string; readonly tool: string; readonly build: Build }[] = [
   // The first one answers no pings.
   { name: 'go-jsonrpc 0.10.1', tool: 'go', build: goClient('v0.10.1') },
-  { name: 'go-jsonrpc 0.10.2', tool: 'go', build: goClient('v0.10.2') },
+  { name: 'go-jsonrpc 0.10.3', tool: 'go', build: goClient('v0.10.3') },
   {
     name: 'celestia-rpc 1.3.0',
     tool: 'cargo',

@@ -19,7 +19,7 @@ import { runProgram } from '../support/spawn.ts'
 const programs = fileURLToPath(new URL('./clients/', import.meta.url))
 const token = tokenOf('acme')
 const goGenerator = 'github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.9.0'
-const goRuntime = 'github.com/oapi-codegen/runtime@v1.9.1'
+const goRuntime = 'github.com/oapi-codegen/runtime@v1.11.1'
 const withoutExtras = 'apiTests=false,modelTests=false,apiDocs=false,modelDocs=false'
 const npmPackages = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3']
 
@@ -100,7 +100,7 @@ const languages: readonly Language[] = [
       await run('npm', 'install', '--no-audit', '--no-fund', ...npmPackages)
       await run('node_modules/.bin/openapi-typescript', '../openapi.json', '-o', 'api.d.ts')
       const types = fileURLToPath(new URL('../../node_modules/@types', import.meta.url))
-      const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2022']
+      const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'esnext']
       await run('node_modules/.bin/tsc', ...strict, '--typeRoots', types, '--types', 'node', 'main.mts')
       return run(process.execPath, 'main.mts', address, token)
     },

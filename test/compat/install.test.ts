@@ -68,13 +68,13 @@ test('npm 12 follows the page, and runs the commands of the README', { skip, tim
   assert.match(type('npx diseq --help'), /^Usage: diseq/)
 })
 
-test('Node 20 is told in one sentence that it is too old for the command', { skip, timeout: 600_000 }, () => {
+test('Node 24 is told in one sentence that it is too old for the command', { skip, timeout: 600_000 }, () => {
   const packed = run('npm', ['pack', '--silent', root]).stdout.trim().split('\n').at(-1)
-  const prefix = join(scratch, 'by-node-20')
-  const env = { ...process.env, PATH: pathWith('node@20.20.2', 'npm@10.8.2') }
+  const prefix = join(scratch, 'by-node-24')
+  const env = { ...process.env, PATH: pathWith('node@24.24.0') }
   const args = ['install', '--global', '--loglevel=error', '--prefix', prefix, `./${packed}`]
   const { status, stderr } = spawnSync('npm', args, { cwd: scratch, encoding: 'utf8', env })
-  assert.match(stderr, /diseq requires Node 22\.18 or newer, but this is v20\./)
+  assert.match(stderr, /diseq requires Node 26 or newer, but this is v24\./)
   assert.notEqual(status, 0)
   assert(!existsSync(join(prefix, 'bin', 'diseq')))
 })

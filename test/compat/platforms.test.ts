@@ -20,7 +20,6 @@ const app = tempDir()
 const tarball = join(app, 'diseq.tgz')
 const env = {
   ...childEnvironment,
-  // This Node comes first, because the project has two others.
   PATH: [dirname(process.execPath), join(app, 'node_modules', '.bin'), process.env.PATH].join(delimiter),
   NODE_OPTIONS: undefined,
   NODE_TEST_CONTEXT: undefined,
@@ -54,7 +53,7 @@ test('the library runs on every platform', { skip: reasonToSkip() }, async (t) =
 })
 
 async function install(t: TestContext): Promise<void> {
-  const allowScripts = { bun: true, deno: true, node: true }
+  const allowScripts = { bun: true, deno: true }
   writeFileSync(join(app, 'package.json'), JSON.stringify({ private: true, type: 'module', allowScripts }))
   const tools = toolsOf.platforms.npm.join(' ')
   await shell(t, 'npm pack --silent "$ROOT" && mv diseq-*.tgz "$TARBALL"', {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { appendFileSync, cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { lacksPython, pythonFolder } from '../support/python.ts'
+import { lacksPython, pythonFolder, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -24,4 +24,11 @@ test('its generator notices a changed module, and a name that two modules define
   assert.match((await check(t, copy)).err, /out of date/)
   appendFileSync(module, 'BASE = 1\n')
   assert.match((await check(t, copy)).err, /two meanings: BASE/)
+})
+
+test('it tells an older Python in one sentence that it is too old', { skip }, async (t) => {
+  const asOlder = 'import runpy, sys; sys.version_info = (3, 14); runpy.run_path(sys.argv[1])'
+  const { code, err } = await runProgram(t, 'python3', ['-B', '-c', asOlder, pythonVerifier])
+  assert.equal(code, 2)
+  assert.match(err, /^diseq-verify requires Python 3\.15 or newer, but this is \S+\.\n$/)
 })

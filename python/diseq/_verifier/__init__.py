@@ -1,5 +1,5 @@
 """The verifier and the consumer. tools/make_verifier.py joins these modules into diseq_verify.py.
 
-That file runs on Python 3.9 without dependencies, and has one namespace. So these modules import only the standard
-library and each other's names, and no two define the same name. Programs import those names from the file, so all stay.
+That file has no dependencies, and one namespace. So these modules import only the standard library
+and each other's names, and no two define the same name. Programs import those names from the file, so all stay.
 """

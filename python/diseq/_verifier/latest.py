@@ -8,7 +8,7 @@ from .limits import CATCH_UP_SECONDS, HEDGE_SECONDS, LAG_SECONDS, OVERLOAD_SECON
 from .node import Report
 from .pacing import Attempt
 from .refusals import Refused, demand, naming
-from .tasks import sleep, stop, with_timeout
+from .tasks import sleep, stop
 from .trust import Trust
 
 
@@ -97,8 +97,8 @@ async def highest_above(nodes: list, anchor: Trust, namespace: str) -> int:
     claims, _ = await survey(nodes, anchor)
     for claim in sorted(claims, key=lambda each: -each.height):
         if claim.height > anchor.checkpoint['height']:
-            with suppress(Refused, asyncio.TimeoutError):
-                return await with_timeout(claim.node.proven_height(anchor, namespace, claim), PROOF_SECONDS)
+            with suppress(Refused, TimeoutError):
+                return await asyncio.wait_for(claim.node.proven_height(anchor, namespace, claim), PROOF_SECONDS)
     return 0
 
 

@@ -1,4 +1,4 @@
-"""Verifies DISEQ's proofs, by the rules of docs/reference/proofs.md. Needs only Python 3.9 or later.
+"""Verifies DISEQ's proofs, by the rules of docs/reference/proofs.md. Needs only Python 3.15 or later.
 
     diseq-verify GENESIS PROOF       prints what the proof proves, as JSON
     diseq-verify GENESIS SETS PROOF  the same with the set chain for a bare proof

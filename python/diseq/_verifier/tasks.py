@@ -22,20 +22,6 @@ async def stop(tasks: list) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def with_timeout(work, seconds):
-    """Like asyncio.wait_for, which before Python 3.12 drops a cancellation that arrives just as the work ends."""
-    import asyncio
-
-    task = asyncio.create_task(work)
-    try:
-        await asyncio.wait([task], timeout=seconds)
-        if not task.done():
-            raise asyncio.TimeoutError
-        return task.result()
-    finally:
-        await stop([task])
-
-
 async def in_thread(work, *arguments):
     """Like asyncio.to_thread, whose threads delay the exit, and which fails once the main thread has ended."""
     import asyncio
@@ -53,7 +39,7 @@ async def in_thread(work, *arguments):
     try:
         # `Thread.start` waits for the thread, and under gevent other greenlets would run within this task.
         _thread.start_new_thread(run, ())
-    except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
+    except RuntimeError:  # Python starts no thread during its last finalizers.
         run()
     waiting = asyncio.wrap_future(result)
     # The thread may fail after the caller has been cancelled.

@@ -122,7 +122,7 @@ export class Rules {
   }
 }
 
-/** The message as `apply` sees it. Node 22 and many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
+/** The message as `apply` sees it. Many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
 function entryWith(entry: Entry, content: Uint8Array): Entry {
   const hasNul = content.includes(0) || entry.namespace.includes('\0')
   if (content === entry.content && !hasNul) return entry

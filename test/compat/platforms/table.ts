@@ -10,19 +10,13 @@ export interface Platform {
   readonly scripts: readonly string[]
 }
 
-const node = (major: number) => `node_modules/node-${major}/bin/node`
 const inYarnProject = `cp -r *.js require "$OUT" && cd "$OUT" && echo '{"type":"module"}' > package.json && yarn add "diseq@file:$TARBALL"`
 
 export const platforms: readonly Platform[] = [
   {
-    title: 'Node 22, 24 and 26',
+    title: 'Node',
     signatures: 'libsodium, threads',
-    scripts: [
-      `${node(22)} own-network.js`,
-      `${node(22)} require/program.js`,
-      `${node(24)} own-network.js`,
-      'node own-network.js',
-    ],
+    scripts: ['node own-network.js', 'node require/program.js'],
   },
   {
     title: 'Node without a working `sodium-native`',

@@ -251,7 +251,7 @@ test('a redirect that drops the token is named as the cause, and reported once w
   assert.deepEqual(reported, [message])
 })
 
-test("Node 24's fetch gets a new pool after undici 8 has put its adapter in front of a plain agent", (t) => {
+test("undici 7's fetch gets a new pool after undici 8 has put its adapter in front of a plain agent", (t) => {
   new Headers()
   const [adapter, own] = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
   const before = { [adapter]: globalThis[adapter], [own]: globalThis[own] }

@@ -19,7 +19,7 @@ for (const scenario of ['plain start', 'rebuild', 'state sync'])
   test(`a database loses nothing to a failed call: ${scenario}`, { skip }, async (t) => {
     const folder = tempDir(t)
     const library = join(folder, 'failing-calls.so')
-    await run('cc', ['-shared', '-fPIC', '-o', library, join(support, 'failing-calls.c'), '-ldl'])
+    await run('cc', ['-std=gnu23', '-shared', '-fPIC', '-o', library, join(support, 'failing-calls.c')])
     const args = [join(support, 'failing-starts.ts'), folder, scenario, `${testSeed % step}`, `${step}`]
     // LD_PRELOAD cannot name a path with spaces.
     const env = { ...process.env, LD_PRELOAD: './failing-calls.so' }

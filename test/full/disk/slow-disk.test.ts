@@ -29,7 +29,7 @@ test('a validator with a bad disk', { skip }, async (t) => {
   defer(t, () => rmSync(folder, { recursive: true }))
   const [library, order] = [join(folder, 'slow-syncs.so'), join(folder, 'order')]
   const source = join(import.meta.dirname, '../../support/damage/slow-syncs.c')
-  assert.equal(spawnSync('cc', ['-shared', '-fPIC', '-o', library, source, '-ldl']).status, 0)
+  assert.equal(spawnSync('cc', ['-std=gnu23', '-shared', '-fPIC', '-o', library, source]).status, 0)
   // With one thread, a single hung write blocks everything that needs the thread pool.
   const environment = { LD_PRELOAD: library, SLOW_SYNCS: order, UV_THREADPOOL_SIZE: '1' }
   const network = await TestNetwork.make(t, { environment: (index) => (index === 3 ? environment : {}) })

@@ -18,7 +18,7 @@ export class FaultyHost {
     defer(scope, () => rmSync(folder, { recursive: true }))
     const library = join(folder, 'slow-syncs.so')
     const source = join(import.meta.dirname, '../damage/slow-syncs.c')
-    assert.equal(spawnSync('cc', ['-shared', '-fPIC', '-o', library, source, '-ldl']).status, 0)
+    assert.equal(spawnSync('cc', ['-std=gnu23', '-shared', '-fPIC', '-o', library, source]).status, 0)
     this.#clock = join(folder, 'clock')
     this.#syncs = join(folder, 'syncs')
     this.setClock(0)

@@ -46,7 +46,7 @@ int open64(const char *path, int flags, ...) {
   return fails("open", path) ? -1 : REAL(open64)(path, flags, mode);
 }
 
-FILE *fopen64(const char *path, const char *mode) { return fails("fopen", path) ? NULL : REAL(fopen64)(path, mode); }
+FILE *fopen64(const char *path, const char *mode) { return fails("fopen", path) ? nullptr : REAL(fopen64)(path, mode); }
 
 #undef fread_unlocked
 size_t fread_unlocked(void *into, size_t size, size_t items, FILE *file) {
@@ -59,14 +59,14 @@ ssize_t pread64(int descriptor, void *into, size_t size, off64_t at) {
 
 int access(const char *path, int mode) { return fails("access", path) ? -1 : REAL(access)(path, mode); }
 
-int __xstat64(int version, const char *path, void *into) {
+int __xstat64(int, const char *path, void *into) {
   return fails("stat", path) ? -1 : syscall(SYS_newfstatat, AT_FDCWD, path, into, 0);
 }
 
-DIR *opendir(const char *path) { return fails("opendir", path) ? NULL : REAL(opendir)(path); }
+DIR *opendir(const char *path) { return fails("opendir", path) ? nullptr : REAL(opendir)(path); }
 
 struct dirent64 *readdir64(DIR *directory) {
-  return fails_on("readdir", dirfd(directory)) ? NULL : REAL(readdir64)(directory);
+  return fails_on("readdir", dirfd(directory)) ? nullptr : REAL(readdir64)(directory);
 }
 
 int scandir64(const char *path, struct dirent64 ***into, int (*filter)(const struct dirent64 *),

@@ -12,8 +12,8 @@
 static void delay(int fd, const char *only) {
   const char *order = getenv("SLOW_SYNCS");
   FILE *file = fopen(order, "r");
-  if (file == NULL) return;
-  char text[256], link[64], path[4096] = {0};
+  if (file == nullptr) return;
+  char text[256], link[64], path[4096] = {};
   int ms, count = fscanf(file, "%d %255s", &ms, text);
   fclose(file);
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
@@ -34,10 +34,10 @@ int fdatasync(int fd) {
 ssize_t write(int fd, const void *bytes, size_t count) {
   int flags = fcntl(fd, F_GETFL);
   if (flags != -1 && flags & O_DSYNC) delay(fd, "");
-  return ((__typeof__(&write))dlsym(RTLD_NEXT, "write"))(fd, bytes, count);
+  return ((typeof(&write))dlsym(RTLD_NEXT, "write"))(fd, bytes, count);
 }
 
 ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at) {
   delay(fd, "signing-number");
-  return ((__typeof__(&pwrite64))dlsym(RTLD_NEXT, "pwrite64"))(fd, bytes, count, at);
+  return ((typeof(&pwrite64))dlsym(RTLD_NEXT, "pwrite64"))(fd, bytes, count, at);
 }
