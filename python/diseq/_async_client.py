@@ -96,7 +96,7 @@ class AsyncClient:
         # balancer passes a read to a node that lags.
         self._written_height = 0
 
-    async def __aenter__(self) -> 'AsyncClient':
+    async def __aenter__(self) -> AsyncClient:
         return self
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
@@ -236,7 +236,7 @@ class AsyncClient:
         last: int | Literal['latest'] | None = None,
         until: date | int | None = None,
         senders: str | os.PathLike[str] | None = None,
-    ) -> AsyncGenerator[Item, None]:
+    ) -> AsyncGenerator[Item]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
         Instead of `namespace`, `namespaces` selects several in the chain's order: up to 32 names, in which a final `*`

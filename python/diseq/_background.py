@@ -37,13 +37,13 @@ _check: ContextVar[Callable[[], object]] = ContextVar('check', default=lambda: N
 
 # Threads are told apart by `_this_thread`, and `queue` is used by its full name, because gevent may patch both modules
 # after this one has been imported.
-_loop_of_thread: dict[tuple[int, int], 'Background'] = {}
+_loop_of_thread: dict[tuple[int, int], Background] = {}
 _logging_threads: set[tuple[int, int]] = set()
 # By process, the loop of the calling thread if any, whether Python is shutting down, and how threads are started.
 # gevent and eventlet change the latter, and a loop from before their patching no longer works.
 # A child keeps its parent's, whose finalizers would close connections that the parent still uses.
 _Key = tuple[int, 'Background | None', bool, object]
-_backgrounds: dict[_Key, 'Background'] = {}
+_backgrounds: dict[_Key, Background] = {}
 
 
 def _this_thread() -> tuple[int, int]:
@@ -67,7 +67,7 @@ def interrupted_by(check: Callable[[], object]) -> Iterator[None]:
         _check.reset(token)
 
 
-def background() -> 'Background':
+def background() -> Background:
     """The garbage collector may run a finalizer on the loop's own thread. If that calls the client, it gets another."""
     key = os.getpid(), _loop_of_thread.get(_this_thread()), sys.is_finalizing(), _thread.start_new_thread
     return _backgrounds.get(key) or _backgrounds.setdefault(key, Background(key))
@@ -119,7 +119,7 @@ class Background:
             self._private.run_forever()
         self.loop.close()
 
-    def _has_ended(self, ended: 'queue.SimpleQueue[None]') -> bool:
+    def _has_ended(self, ended: queue.SimpleQueue[None]) -> bool:
         seconds = _WAKE_SECONDS
         if self._without_thread and self._without_thread.acquire(blocking=False):
             try:

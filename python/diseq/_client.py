@@ -61,7 +61,7 @@ class Client:
         # The threads that are leaving a `with` block, each with its exception.
         self._exiting: dict[int, BaseException | None] = {}
 
-    def __enter__(self) -> 'Client':
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
@@ -192,7 +192,7 @@ class Client:
         last: int | Literal['latest'] | None = None,
         until: date | int | None = None,
         senders: str | os.PathLike[str] | None = None,
-    ) -> Generator[Item, None, None]:
+    ) -> Generator[Item]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
         Instead of `namespace`, `namespaces` selects several in the chain's order: up to 32 names, in which a final `*`

@@ -43,7 +43,7 @@ class Connections:
         slots = self._slots.get(loop) or self._slots.setdefault(loop, asyncio.Semaphore(MAX_CONNECTIONS))
         async with nullcontext() if silence is None else slots:
             if silence is not None and time.monotonic() - max(queued_at, self._answered_at) >= silence:
-                raise asyncio.TimeoutError
+                raise TimeoutError
             pool = self._pools.get(loop)
             if pool is None:
                 pool = self._pools[loop] = _Pool(self._tls, self._pools)
@@ -74,7 +74,7 @@ class Connections:
 class _Pool:
     """Closes itself once it is idle or its loop ends, so that a client that is never closed leaks nothing."""
 
-    def __init__(self, tls: ssl.SSLContext | None, current: dict[asyncio.AbstractEventLoop, '_Pool']) -> None:
+    def __init__(self, tls: ssl.SSLContext | None, current: dict[asyncio.AbstractEventLoop, _Pool]) -> None:
         self._sockets: WeakSet[socket.socket] = WeakSet()
         connector = aiohttp.TCPConnector(
             ssl=tls or True,

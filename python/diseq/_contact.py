@@ -14,7 +14,7 @@ _Ask = Callable[[Attempt], Awaitable[Any]]
 # A frozen node stops counting after this time, long before its request times out.
 _OVERDUE_SECONDS = 5
 
-wanted_contact: ContextVar['Contact | None'] = ContextVar('contact', default=None)
+wanted_contact: ContextVar[Contact | None] = ContextVar('contact', default=None)
 
 
 class Contact:

@@ -16,7 +16,7 @@ from ._verifier.refusals import Refused
 from ._verifier.senders import verify_sender
 from ._verifier.subjects import escape_name
 
-Items = AsyncGenerator[Item, None]
+Items = AsyncGenerator[Item]
 
 # How many proofs of single messages are requested at a time.
 _MAX_LOOKUPS = 16

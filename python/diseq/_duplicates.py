@@ -23,7 +23,7 @@ class Duplicates:
         # The `since` of each message that a failed call may have stored. The next call with its id is its retry.
         self._failed: OrderedDict[str, int] = OrderedDict()
 
-    def admit(self, entry: 'QueueEntry', call: Submission, queued: Mapping[str, 'QueueEntry']) -> None:
+    def admit(self, entry: QueueEntry, call: Submission, queued: Mapping[str, QueueEntry]) -> None:
         """Notes which messages of a new entry retry a failed call, and which repeat a queued one or each other."""
         ids = entry.open.keys()
         for message_id in ids & self._failed.keys() if self._failed else ():
@@ -43,7 +43,7 @@ class Duplicates:
             elif other.copies:
                 entry.earlier[message_id] = other.earlier.get(message_id, other.since)
 
-    def bound_of(self, entry: 'QueueEntry', message: Message, *, is_listed: bool = False) -> float:
+    def bound_of(self, entry: QueueEntry, message: Message, *, is_listed: bool = False) -> float:
         """The message is a repeat if it is final below this height; or, if that is infinite, in any case.
 
         `is_listed`: the last acknowledgement calls it a duplicate, which is decisive if no other request had it.
@@ -52,7 +52,7 @@ class Duplicates:
             return 0
         return entry.earlier.get(message.id, math.inf if is_listed and entry.copies == 1 else entry.since)
 
-    def note_unanswered(self, entry: 'QueueEntry') -> None:
+    def note_unanswered(self, entry: QueueEntry) -> None:
         """Its call has failed."""
         if entry.copies:
             self._note((each, entry.since) for each in entry.open)

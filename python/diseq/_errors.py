@@ -5,12 +5,10 @@ import socket
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from ._messages import Message, Sent
 from ._verifier.refusals import Refused, printable
-
-E = TypeVar('E', bound=BaseException)
 
 
 class Error(Exception):
@@ -154,7 +152,7 @@ def duplicate(duplicates: Sequence[int], stored: Sequence[int], ids: Sequence[st
     return error
 
 
-def copy_of(error: E) -> E:
+def copy_of[E: BaseException](error: E) -> E:
     """For one of several calls that failed together. Each describes its own messages, and has its own traceback."""
     try:
         own = copy.copy(error)

@@ -29,7 +29,7 @@ def read_json(data: bytes | str) -> Any:
     try:
         text = str(data.encode() if isinstance(data, str) else data, 'utf-8')
         return None if _is_too_deep(text) else _portable(_parse(text))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 

@@ -59,14 +59,14 @@ class Message:
         return json.dumps({'id': self.id, **to_json(self)}, separators=(',', ':'), ensure_ascii=False)
 
     @staticmethod
-    def from_text(text: str | Mapping[str, Any]) -> 'Message':
+    def from_text(text: str | Mapping[str, Any]) -> Message:
         """Reads the result of `to_text` or of TypeScript's `messageToText`: as text, or parsed, as drivers return a
         JSON column. Raises ValueError if it is damaged, so that its fields no longer match its id."""
         try:
             fields = text if isinstance(text, Mapping) else json.loads(text)
             data, stored_id = base64.b64decode(fields['data'], validate=True), fields['id']
             message = Message(data, fields.get('namespace'), fields.get('timestamp') or 0, fields.get('expiresAt'))
-        except (ValueError, TypeError, KeyError, RecursionError):
+        except ValueError, TypeError, KeyError, RecursionError:
             raise ValueError('text: expected the result of Message.to_text') from None
         if message.id != stored_id:
             raise ValueError('text: the message no longer matches its id')

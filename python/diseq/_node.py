@@ -7,7 +7,6 @@ import ssl
 import threading
 import time
 import zlib
-from asyncio import TimeoutError as AsyncTimeoutError
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -162,7 +161,7 @@ class Node(VerifierNode):
             ):
                 statuses[-1] = reply.status
                 return await _read(reply, attempt)
-        except AsyncTimeoutError as error:
+        except TimeoutError as error:
             raise Refused('unreachable', 'timed out') from error
         except (OSError, aiohttp.ClientError, HttpProcessingError, UnicodeError, zlib.error) as error:
             cause = error.__cause__ if isinstance(error.__cause__, ssl.SSLError) else error

@@ -68,7 +68,7 @@ class QueueEntry:
     def is_divisible(self) -> bool:
         return len(self.messages) > 1 and not self.is_group
 
-    def part(self, start: int, end: int) -> 'QueueEntry':
+    def part(self, start: int, end: int) -> QueueEntry:
         part = copy.copy(self)
         part._set_messages(self.start + start, self.messages[start:end])
         part.open = {each: message for each, message in part.open.items() if each in self.open}

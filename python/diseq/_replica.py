@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     import sqlite3
 
 T = TypeVar('T')
-Yielded = TypeVar('Yielded')
 
 
 class Replica(ReplicaCore):
@@ -101,7 +100,7 @@ class Replica(ReplicaCore):
             answer = other(step)
         return self._compare_tables(*step)
 
-    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> Generator[Applied, None, None]:
+    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> Generator[Applied]:
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
         Omits repeated requests, and ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone,
@@ -148,7 +147,7 @@ class Replica(ReplicaCore):
         self._require_running()
         deadline.left()
 
-    def _follow(self, items: Generator[Item, None, None]) -> None:
+    def _follow(self, items: Generator[Item]) -> None:
         try:
             self._require_shared_connection()
             with interrupted_by(self._while_idle), closing(items):
@@ -263,7 +262,7 @@ class AsyncReplica(ReplicaCore):
             answer = await other(step)
         return await self._off_loop(partial(self._compare_tables, *step))
 
-    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> AsyncGenerator[Applied, None]:
+    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> AsyncGenerator[Applied]:
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
         Omits repeated requests, and ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone,
@@ -318,7 +317,7 @@ class AsyncReplica(ReplicaCore):
         async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:
             return max([item.height async for item in items], default=0)
 
-    async def _follow(self, items: AsyncGenerator[Item, None]) -> None:
+    async def _follow(self, items: AsyncGenerator[Item]) -> None:
         try:
             async with aclosing(items):
                 self._require_running()
@@ -397,7 +396,7 @@ async def _sleep_through(pauses: Iterator[float]) -> None:
         await asyncio.sleep(seconds)
 
 
-def _next_step(steps: Generator[Yielded, Any, T], answer: object) -> Yielded | T:
+def _next_step[Yielded, T](steps: Generator[Yielded, Any, T], answer: object) -> Yielded | T:
     try:
         step: Yielded | T = steps.send(answer)
     except StopIteration as end:

@@ -124,7 +124,7 @@ class Request:
         # Before block `first`, a message could become final where the replica does not look.
         return '' if has_keys and position_in(db)[0] >= application.first - 1 else None
 
-    def _require_near(self, expires_at: int) -> Generator[Step, Any, None]:
+    def _require_near(self, expires_at: int) -> Generator[Step, Any]:
         """Raises ValueError if the next block would count the message as unsigned."""
         needed = expires_at - SIGNED_LIFE_BLOCKS
         yield self._until(lambda db: position_in(db)[0] >= needed or self._host.is_caught_up() or None)

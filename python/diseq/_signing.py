@@ -29,7 +29,7 @@ class Sender:
         self._public = self._key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
 
     @classmethod
-    def load(cls, path: str | os.PathLike[str]) -> 'Sender':
+    def load(cls, path: str | os.PathLike[str]) -> Sender:
         """Reads a key of `diseq sender-key`, or any unencrypted Ed25519 key as PEM, DER, JWK or OpenSSH."""
         data = Path(path).read_bytes()
         for parse in _KEY_FORMATS:

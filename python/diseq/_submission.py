@@ -144,7 +144,7 @@ class Stream(Submission):
     """A submission whose messages come from a source, one by one."""
 
     def __init__(
-        self, failover: Failover, timeout: float, quota_timeout: float | None, on_first: Callable[['Stream'], object]
+        self, failover: Failover, timeout: float, quota_timeout: float | None, on_first: Callable[[Stream], object]
     ) -> None:
         super().__init__(failover, [], timeout)
         self.quota_timeout, self._on_first = math.inf if quota_timeout is None else quota_timeout, on_first

@@ -3,7 +3,7 @@
 import os
 import tempfile
 import unittest
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from unittest import mock
 
@@ -33,7 +33,7 @@ class BoundedReaders(unittest.TestCase):
     def test_a_period_without_a_later_block_fails(self) -> None:
         client = client_of('good')
         with self.assertRaisesRegex(diseq.Error, 'proven up to block 7 '):
-            next(client.consume('log', until=datetime(2200, 1, 1, tzinfo=timezone.utc)))
+            next(client.consume('log', until=datetime(2200, 1, 1, tzinfo=UTC)))
         with self.assertRaisesRegex(ValueError, 'either'):
             client.consume('log', until=ENTRIES[0].time, last=3)
 

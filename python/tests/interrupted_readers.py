@@ -61,7 +61,7 @@ def interrupted_everywhere(take: Callable[[], Any], stride: int) -> list[Any]:
 
 
 class Blocking(unittest.TestCase):
-    def consume(self, *nodes: str, **options: Any) -> Generator[diseq.Item, None, None]:
+    def consume(self, *nodes: str, **options: Any) -> Generator[diseq.Item]:
         return diseq.Client(nodes, trust=TRUST).consume('log', **options)
 
     def test_an_exception_at_any_point_loses_and_repeats_no_item(self) -> None:
@@ -120,12 +120,12 @@ class Blocking(unittest.TestCase):
 
 
 class Async(unittest.IsolatedAsyncioTestCase):
-    def consume(self, *nodes: str, **options: Any) -> AsyncGenerator[diseq.Item, None]:
+    def consume(self, *nodes: str, **options: Any) -> AsyncGenerator[diseq.Item]:
         self.client = diseq.AsyncClient(nodes, trust=TRUST)
         self.addAsyncCleanup(self.client.close)
         return self.client.consume('log', **options)
 
-    async def time_out(self, items: AsyncGenerator[diseq.Item, None]) -> asyncio.Task[Any]:
+    async def time_out(self, items: AsyncGenerator[diseq.Item]) -> asyncio.Task[Any]:
         """Returns the request that goes on."""
         while not (requests := self.client._session().calls._tasks):
             with self.assertRaises(asyncio.TimeoutError):

@@ -8,7 +8,7 @@ import threading
 import unittest
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -125,7 +125,7 @@ def submit(replica: Any, text: str, key: str, timeout: float = 20) -> Any:
 
 
 def at(seconds: float) -> datetime:
-    return datetime.fromtimestamp(seconds, timezone.utc)
+    return datetime.fromtimestamp(seconds, UTC)
 
 
 class ReplicaCase(unittest.TestCase):
