@@ -1,7 +1,7 @@
 // The explorer at `/`: a live view of the network that verifies blocks and proofs in the browser. It uses only the
 // public HTTP API.
 import { render } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useRef } from 'preact/hooks'
 import { countOf, isInput, Link, Page, Placeholder, Verdict } from './components/common.tsx'
 import { CopyAs } from './components/copy-as.tsx'
 import { Notices } from './components/notices.tsx'
@@ -19,9 +19,10 @@ import {
   status,
   verifiedCount,
 } from './data/feed.ts'
+import { requestedRoute } from './data/route.ts'
 import { readCommands } from './logic/commands.ts'
 import { visibleName } from './logic/names.ts'
-import { hrefOf, parseRoute, type Route } from './logic/routes.ts'
+import { hrefOf, type Route } from './logic/routes.ts'
 import { AccountView } from './views/account.tsx'
 import { BlockView } from './views/block.tsx'
 import { BlocksView } from './views/blocks.tsx'
@@ -51,6 +52,7 @@ function routeFor(route: Route): Route {
 }
 
 function View({ route }: { route: Route }) {
+  // A new key starts a view afresh. It leaves out what the view's own controls change, or they would lose the focus.
   const key = hrefOf(route)
   // What a view may request depends on the account, which is loaded with the status.
   if (status.value === undefined) return <Placeholder loaded={{}} />
@@ -75,13 +77,13 @@ function View({ route }: { route: Route }) {
     case 'block':
       return <BlockView key={key} {...route} />
     case 'order':
-      return <OrderView key={key} {...route} />
+      return <OrderView key={route.height} {...route} />
     case 'message':
       return <MessageView key={key} {...route} />
     case 'namespaces':
-      return <NamespacesView key={key} {...route} />
+      return <NamespacesView {...route} />
     case 'namespace':
-      return <NamespaceView key={key} {...route} />
+      return <NamespaceView key={route.namespace} {...route} />
     case 'senders':
       return <SendersView />
     case 'completeness':
@@ -126,12 +128,10 @@ function shownTabs() {
 }
 
 function App() {
-  const [requested, setRoute] = useState(parseRoute(location.hash))
-  const route = routeFor(requested)
+  const route = routeFor(requestedRoute.value)
   const main = useRef<HTMLElement>(null)
   useEffect(() => {
     const navigate = (): void => {
-      setRoute(parseRoute(location.hash))
       scrollTo(0, 0)
       // Moving the focus makes screen readers announce the new view. Leave it if the user has started typing.
       if (!isInput(document.activeElement)) main.current?.focus({ preventScroll: true })

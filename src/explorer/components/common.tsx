@@ -2,8 +2,10 @@
 import type { ComponentChildren } from 'preact'
 import { durationOf } from '../../codec/index.ts'
 import { isConfined, validators } from '../data/feed.ts'
-import { shortName, visibleName } from '../logic/names.ts'
+import { shownIds, shownNamespaces } from '../data/shown.ts'
+import { shortId, shortName, visibleName } from '../logic/names.ts'
 import { hrefOf, type Route } from '../logic/routes.ts'
+import { timeText } from '../logic/times.ts'
 import type { AsyncState } from './hooks.ts'
 
 interface Parent {
@@ -146,6 +148,7 @@ export function BlockLink({ height }: { height: number }) {
 
 export function NamespaceLink({ namespace }: { namespace: string | undefined }) {
   if (namespace === undefined) return <span class="quiet">none</span>
+  shownNamespaces.set(namespace, true)
   return (
     <Link to={{ view: 'namespace', namespace }} class="namespace" title={visibleName(namespace)}>
       {shortName(namespace)}
@@ -155,16 +158,16 @@ export function NamespaceLink({ namespace }: { namespace: string | undefined }) 
 
 /** An abbreviated hash; the tooltip has all of it. */
 export function Hash({ of }: { of: string }) {
+  shownIds.set(shortId(of), of)
   return (
     <code class="hash" title={of}>
-      {of.slice(0, 8)}…{of.slice(-6)}
+      {shortId(of)}
     </code>
   )
 }
 
 export function Time({ at }: { at: number }) {
-  const date = new Date(at)
-  return <time dateTime={date.toISOString()}>{date.toLocaleString()}</time>
+  return <time dateTime={new Date(at).toISOString()}>{timeText(at)}</time>
 }
 
 export type Tone = 'good' | 'weak' | 'bad' | 'info' | 'neutral'
@@ -188,10 +191,14 @@ export function Verdict({ ok, children }: Parent & { ok: boolean }) {
   )
 }
 
-/** Downloads a value as a JSON file. */
+/** Downloads bytes as they are, and any other value as JSON. */
 export function Download({ name, value, children }: Parent & { name: string; value: unknown }) {
   const save = () => {
-    const url = URL.createObjectURL(new Blob([JSON.stringify(value)], { type: 'application/json' }))
+    const blob =
+      value instanceof Uint8Array
+        ? new Blob([value.slice()], { type: 'application/octet-stream' })
+        : new Blob([JSON.stringify(value)], { type: 'application/json' })
+    const url = URL.createObjectURL(blob)
     const link = Object.assign(document.createElement('a'), { href: url, download: name })
     link.click()
     URL.revokeObjectURL(url)

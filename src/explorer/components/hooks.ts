@@ -1,4 +1,5 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { signal } from '@preact/signals'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
 import { escapeInvisible } from '../../util/visible-text.ts'
 import { nodeNow, tick } from '../data/clock.ts'
@@ -8,6 +9,9 @@ export interface AsyncState<T> {
   readonly value?: T
   readonly error?: string
 }
+
+/** Why values on the screen could not be refreshed. */
+export const refreshErrors = signal<readonly { readonly sentence: string }[]>([])
 
 interface AsyncOptions<T> {
   /** Keeps the previous value on screen while new inputs load. */
@@ -19,7 +23,8 @@ interface AsyncOptions<T> {
 }
 
 /** The result of `load`, which runs when `inputs` change and then periodically. Polling is the default, and continues
- *  after an error, so that no view keeps an outdated answer. */
+ *  after an error, so that no view keeps an outdated answer for longer than it must. Until then the last value for
+ *  these inputs stays, and the error goes to `refreshErrors`. */
 export function useAsync<T>(
   load: () => Promise<T>,
   inputs: readonly unknown[],
@@ -29,13 +34,23 @@ export function useAsync<T>(
   useEffect(() => {
     let isCurrent = true
     let timer: ReturnType<typeof setTimeout> | undefined
+    let hasValue = false
+    let reported: { readonly sentence: string } | undefined
+    const report = (sentence: string | undefined): void => {
+      if (sentence === reported?.sentence) return
+      const others = refreshErrors.peek().filter((each) => each !== reported)
+      reported = sentence === undefined ? undefined : { sentence }
+      refreshErrors.value = reported === undefined ? others : [...others, reported]
+    }
     const run = async (): Promise<void> => {
       const next: AsyncState<T> = await load().then(
         (value) => ({ value }),
         (error: unknown) => ({ error: escapeInvisible(errorMessage(error)) }),
       )
       if (!isCurrent) return
-      setState(next)
+      hasValue ||= 'value' in next
+      if (hasValue) report(next.error)
+      if ('value' in next || !hasValue) setState(next)
       if ('value' in next && isSettled?.(next.value as T)) return
       timer = setTimeout(runIfVisible, typeof pollMs === 'number' ? pollMs : pollMs(next.value))
     }
@@ -48,6 +63,7 @@ export function useAsync<T>(
     return () => {
       isCurrent = false
       clearTimeout(timer)
+      report(undefined)
     }
   }, inputs)
   return state
@@ -57,6 +73,13 @@ export function useAsync<T>(
 export function useNow(): number {
   void tick.value
   return nodeNow()
+}
+
+/** A ref for a form whose fields return to their defaults when `inputs` change. A `key` would drop the keyboard's focus. */
+export function useFormReset(inputs: readonly unknown[]) {
+  const form = useRef<HTMLFormElement>(null)
+  useLayoutEffect(() => form.current?.reset(), inputs)
+  return form
 }
 
 const freezeMs = 5_000
@@ -72,7 +95,7 @@ export function useFrozenWhileInUse<T>(latest: T | undefined) {
   const isInUse =
     performance.now() - pointedAt.current < freezeMs ||
     (element !== null && (element.scrollLeft > 0 || element.querySelector(':focus-visible') !== null))
-  if (!isInUse || shown.current === undefined) shown.current = latest
+  if (!isInUse || latest === undefined || shown.current === undefined) shown.current = latest
   const ref = (element: HTMLElement | null): void => {
     holder.current = element
   }

@@ -4,7 +4,7 @@ import { signal } from '@preact/signals'
 import { isOpeningTraffic } from '../../codec/index.ts'
 import { NodeError } from '../data/api.ts'
 import { loadBlock } from '../data/blocks.ts'
-import { blocks, finalHeight, rememberNamespaces } from '../data/feed.ts'
+import { blocks, finalHeight } from '../data/feed.ts'
 import { Card, Link, Verdict } from './common.tsx'
 import { useAsync, useFrozenWhileInUse } from './hooks.ts'
 import { type MessageRow, MessageTable } from './message-table.tsx'
@@ -16,8 +16,8 @@ const refreshMs = 2_000
 const largeMessages = 500
 const refreshLargeMs = 10_000
 
-/** Outlives the view, so that the search can match these messages. */
-export const latestMessages = signal<readonly MessageRow[] | undefined>(undefined)
+/** Outlives the view, so that a return to it needs only the new blocks. */
+const latestMessages = signal<readonly MessageRow[] | undefined>(undefined)
 
 /** The newest block that `latestMessages` covers. */
 let latestHeight = 0
@@ -28,9 +28,8 @@ export function LatestMessages() {
   return (
     <Card title="Latest messages" aside={<Link to={{ view: 'namespaces' }}>Browse by namespace</Link>}>
       <div {...holder}>
-        {error !== undefined ? (
-          <Verdict ok={false}>{error}</Verdict>
-        ) : messages?.length === 0 ? (
+        {error !== undefined && <Verdict ok={false}>{error}</Verdict>}
+        {messages?.length === 0 ? (
           <p class="empty">
             The latest messages look like those that open sealed ones. Open a block to see all of its
             messages.
@@ -43,7 +42,7 @@ export function LatestMessages() {
             <code>diseq send 'hello'</code>.
           </p>
         ) : (
-          <p class="empty">Loading…</p>
+          error === undefined && <p class="empty">Loading…</p>
         )}
       </div>
     </Card>
@@ -68,7 +67,6 @@ async function refresh(): Promise<number> {
     messages.push(...own.map((each) => ({ ...each, height, time: found.block.time })).toReversed())
     isLarge ||= messageCount > largeMessages
   }
-  rememberNamespaces(messages.map(({ namespace }) => namespace))
   latestMessages.value = [...messages, ...known].slice(0, rowsMax)
   latestHeight = fresh.at(-1)?.height ?? latestHeight
   return isLarge ? refreshLargeMs : refreshMs

@@ -5,6 +5,7 @@ import { type FoundOpening, searchedMax, watchOpening } from '../data/openings.t
 import { verify } from '../data/verifier.ts'
 import { type Content, isStructured } from '../logic/content.ts'
 import { visibleName } from '../logic/names.ts'
+import { timeText } from '../logic/times.ts'
 import { Badge, Card, Facts, Link, Time, type Tone } from './common.tsx'
 import { useAsync, useNow } from './hooks.ts'
 import { MessageData, Preview } from './message-data.tsx'
@@ -37,7 +38,7 @@ export function ContentLine({ message, content }: { message: MessageAt; content:
   if (content === undefined) return <span class="quiet">Decoding…</span>
   const { data, summary, senderError } = content
   if (senderError !== undefined) return <span class="preview quiet">{senderError.detail}</span>
-  if (summary === undefined) return <Preview data={data} namespace={message.namespace} />
+  if (summary === undefined) return <Preview data={data} message={message} />
   if (summary.opensAt !== undefined) return <SealedLine message={message} opensAt={summary.opensAt} />
   return (
     <>
@@ -49,7 +50,7 @@ export function ContentLine({ message, content }: { message: MessageAt; content:
 export function ContentDetails({ message }: { message: MessageAt }) {
   const content = useContent(message)
   if (content === undefined) return null
-  const raw = <MessageData data={content.data} namespace={message.namespace} />
+  const raw = <MessageData id={message.id} data={content.data} namespace={message.namespace} />
   return (
     <>
       <SenderCard content={content} height={message.height} />
@@ -89,7 +90,7 @@ function SealedLine(props: SealedProps) {
     <>
       <Badge tone={tone}>{label}</Badge>{' '}
       {opening?.verdict === 'opened' ? (
-        <Preview data={opening.content} namespace={props.message.namespace} />
+        <Preview data={opening.content} message={props.message} />
       ) : (
         <span class="preview quiet">{text}</span>
       )}
@@ -103,7 +104,12 @@ function SealedCard(props: SealedProps) {
   return (
     <>
       {opening?.verdict === 'opened' && (
-        <MessageData title="Opened content" data={opening.content} namespace={props.message.namespace} />
+        <MessageData
+          title="Opened content"
+          id={props.message.id}
+          data={opening.content}
+          namespace={props.message.namespace}
+        />
       )}
       <Card title="Sealed message" aside={<Badge tone={tone}>{label}</Badge>}>
         <Facts
@@ -145,8 +151,7 @@ function useOpening({ message, opensAt }: SealedProps): {
   if (opening?.verdict === 'opened') return state('info', 'opened', 'decrypted and verified in your browser')
   if (opening?.verdict === 'invalid') return state('bad', 'invalid', 'its sender split the key incorrectly')
   if (opening?.verdict === 'void') return state('weak', 'not a bid', voidTexts[opening.cause])
-  if (now < opensAt || time === undefined)
-    return state('neutral', 'sealed', `opens ${new Date(opensAt).toLocaleString()}`)
+  if (now < opensAt || time === undefined) return state('neutral', 'sealed', `opens ${timeText(opensAt)}`)
   if (opening === undefined) return state('neutral', 'sealed', error ?? 'looking for its shares…')
   const why = opening.isExhausted
     ? `not opened within ${searchedMax.toLocaleString()} messages`

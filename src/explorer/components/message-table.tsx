@@ -3,6 +3,7 @@ import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
 import { peekSealed } from '../../sealed/scheme.ts'
 import { isConfined } from '../data/feed.ts'
 import { senders } from '../data/senders.ts'
+import { timeText } from '../logic/times.ts'
 import { ageOf, countOf, Hash, Link, NamespaceLink, Table } from './common.tsx'
 import { useNow } from './hooks.ts'
 import { ContentLine, type MessageAt, useContent } from './message-content.tsx'
@@ -131,7 +132,7 @@ function Row({
 function Age({ time }: { time: number | undefined }) {
   const now = useNow()
   return (
-    <td class="extra number quiet" title={time === undefined ? undefined : new Date(time).toLocaleString()}>
+    <td class="extra number quiet" title={time === undefined ? undefined : timeText(time)}>
       {time === undefined ? '–' : ageOf(time, now)}
     </td>
   )

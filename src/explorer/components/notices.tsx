@@ -3,12 +3,16 @@ import { loadSummaries } from '../data/blocks.ts'
 import { finalHeight, genesis, hasBlock, staleness, status } from '../data/feed.ts'
 import { tipBeforeReload } from '../data/reload.ts'
 import { Verdict } from './common.tsx'
-import { useAsync } from './hooks.ts'
+import { refreshErrors, useAsync } from './hooks.ts'
 
 /** @param showsHealth whether the view itself reports outdated data. */
 export function Notices({ showsHealth }: { showsHealth: boolean }) {
+  const [failed] = refreshErrors.value
   return (
     <>
+      {failed && !staleness.value && (
+        <Verdict ok={false}>{failed.sentence.replace(/\.?$/, '.')} This view is outdated.</Verdict>
+      )}
       {staleness.value && !showsHealth && <Verdict ok={false}>{staleness.value.sentence}</Verdict>}
       {tipBeforeReload && tipBeforeReload.genesisHash === genesis.value?.hash && (
         <ReplacedBlock {...tipBeforeReload} />

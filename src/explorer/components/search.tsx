@@ -1,17 +1,21 @@
 // The search box. `/` and ⌘K focus it.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { finalHeight, namespaces, validators } from '../data/feed.ts'
-import { resolveLookup } from '../data/lookup.ts'
-import { previewOf } from '../logic/message-text.ts'
+import { errorMessage } from '../../util/errors.ts'
+import { finalHeight, validators } from '../data/feed.ts'
+import { type Finding, findFirst } from '../data/lookup.ts'
+import { Scan } from '../data/scan.ts'
+import { shownIds, shownMessages, shownNamespaces } from '../data/shown.ts'
 import { hrefOf } from '../logic/routes.ts'
-import { type Suggestion, suggestionsFor } from '../logic/search.ts'
+import { type SearchContext, suggestionsFor, targetsFor } from '../logic/search.ts'
 import { isInput } from './common.tsx'
-import { latestMessages } from './latest-messages.tsx'
 import { areSingleKeyShortcutsOn } from './shortcuts.tsx'
+
+const noSelection = -1
+const searching = 'Searching…'
 
 export function Search() {
   const [typed, setTyped] = useState('')
-  const [selected, setSelected] = useState(0)
+  const [selected, setSelected] = useState(noSelection)
   const [notice, setNotice] = useState<string>()
   const [isOpen, setOpen] = useState(false)
   const field = useRef<HTMLInputElement>(null)
@@ -27,28 +31,47 @@ export function Search() {
     addEventListener('keydown', focus)
     return () => removeEventListener('keydown', focus)
   }, [])
-  const suggestions = currentSuggestions(typed)
-  const open = async (suggestion: Suggestion | undefined): Promise<void> => {
-    if (suggestion === undefined) return
-    setNotice(undefined)
-    const { target } = suggestion
-    const route =
-      'view' in target ? target : await resolveLookup(target).catch((error: Error) => error.message)
-    if (typeof route === 'string') {
-      setNotice(route)
-      return
+  /** The search for the text in the box. Editing or leaving the box abandons it. */
+  const current = useRef<{ scan?: Scan } | undefined>(undefined)
+  const suggestions = suggestionsFor(typed, currentContext())
+  const open = async (find: () => Promise<Finding>): Promise<void> => {
+    const search: { scan?: Scan } = {}
+    current.current = search
+    setNotice(searching)
+    setOpen(true)
+    const found = await find().catch(errorMessage)
+    if (current.current !== search) return
+    if (found instanceof Scan && found.next !== undefined) {
+      search.scan = found
+      setNotice(`No results after block ${found.next.toLocaleString()}. Press Enter to search older blocks.`)
+    } else if (found instanceof Scan || found === undefined) setNotice('No results.')
+    else if (typeof found === 'string') setNotice(found)
+    else {
+      location.hash = hrefOf(found)
+      setTyped('')
+      field.current?.blur()
     }
-    location.hash = hrefOf(route)
-    setTyped('')
-    setOpen(false)
-    field.current?.blur()
+  }
+  const abandon = (staysOpen: boolean): void => {
+    current.current = undefined
+    setOpen(staysOpen)
+    setSelected(noSelection)
+    setNotice(undefined)
+  }
+  const submit = async (): Promise<void> => {
+    // The rendered list may lag behind the input.
+    const text = field.current?.value ?? ''
+    const scan = current.current?.scan
+    const target = suggestions[selected]?.target
+    if (scan !== undefined) await open(async () => (await scan.advance()) ?? scan)
+    else if (text.trim() !== '')
+      await open(() => findFirst(target ? [target] : targetsFor(text, currentContext())))
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'ArrowDown') setSelected(Math.min(selected + 1, suggestions.length - 1))
-    else if (event.key === 'ArrowUp') setSelected(Math.max(selected - 1, 0))
-    // The rendered list may lag behind the input.
-    else if (event.key === 'Enter') void open(currentSuggestions(field.current?.value ?? '')[selected])
-    else if (event.key === 'Escape') setOpen(false)
+    else if (event.key === 'ArrowUp') setSelected(Math.max(selected - 1, noSelection))
+    else if (event.key === 'Enter') void submit()
+    else if (event.key === 'Escape') abandon(false)
     else return
     event.preventDefault()
   }
@@ -64,20 +87,20 @@ export function Search() {
         aria-controls="suggestions"
         aria-autocomplete="list"
         aria-describedby="search-help"
-        {...(isShown ? { 'aria-activedescendant': `suggestion-${selected}` } : {})}
+        {...(isShown && selected !== noSelection
+          ? { 'aria-activedescendant': `suggestion-${selected}` }
+          : {})}
         placeholder="Height, id, namespace or text"
         autocomplete="off"
         spellcheck={false}
         value={typed}
         onInput={(event) => {
           setTyped(event.currentTarget.value)
-          setSelected(0)
-          setNotice(undefined)
-          setOpen(true)
+          abandon(true)
         }}
         onKeyDown={onKeyDown}
         onFocus={() => setOpen(true)}
-        onBlur={() => setOpen(false)}
+        onBlur={() => abandon(false)}
       />
       <div id="suggestions" class="popup suggestions" role="listbox" aria-label="Results" hidden={!isShown}>
         {suggestions.map((suggestion, at) => (
@@ -90,7 +113,7 @@ export function Search() {
             onMouseDown={(event) => {
               // Keeps the focus in the input.
               event.preventDefault()
-              void open(suggestion)
+              void open(() => findFirst([suggestion.target]))
             }}
           >
             <span class="group">{suggestion.group}</span> <span class="preview">{suggestion.title}</span>
@@ -102,7 +125,7 @@ export function Search() {
         <code>14:05</code>, <code>2026-12-18T10:00Z</code>), or a message’s exact text or hex.
       </p>
       {isOpen && notice !== undefined && (
-        <p class="popup" role="alert">
+        <p class="popup" role={notice === searching ? 'status' : 'alert'}>
           {notice}
         </p>
       )}
@@ -110,11 +133,14 @@ export function Search() {
   )
 }
 
-function currentSuggestions(typed: string): readonly Suggestion[] {
-  return suggestionsFor(typed, {
-    validators: validators.value?.validators ?? [],
-    namespaces: namespaces.value,
-    messages: (latestMessages.peek() ?? []).map(({ id, data }) => ({ id, text: previewOf(data, 'auto') })),
+function currentContext(): SearchContext {
+  return {
+    validators: validators.peek()?.validators ?? [],
+    namespaces: [...shownNamespaces.keys()],
+    messages: Array.from(shownMessages, ([id, shown]) => ({ id, ...shown })).sort(
+      (a, b) => b.height - a.height,
+    ),
+    ids: shownIds,
     finalHeight: finalHeight.peek(),
-  })
+  }
 }

@@ -1,6 +1,6 @@
 // The explorer's live state: what the node reports, and what has been verified. Views read these signals; only this
 // file writes them. Polling the status keeps them current. The live stream makes updates faster, but nothing relies on it.
-import { computed, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 import { sleep } from '../../client/core/signals.ts'
 import type { AccountReply, NodeStatus } from '../../client/index.ts'
 import type { TrustedBlock } from '../../proofs/index.ts'
@@ -38,6 +38,8 @@ export interface Failure {
 
 /** Undefined while the live stream does not work. */
 export const live = signal<LiveView | undefined>(undefined)
+/** The validators that the live stream called online when the status arrived, so that both describe the same moment. */
+export const online = signal<LiveView['online'] | undefined>(undefined)
 export const status = signal<NodeStatus | undefined>(undefined)
 export const account = signal<AccountReply | undefined>(undefined)
 export const validators = signal<ValidatorsReply | undefined>(undefined)
@@ -47,8 +49,6 @@ export const blocks = signal<readonly HeightSummary[]>([])
 export const verifiedCount = signal(0)
 export const failure = signal<Failure | undefined>(undefined)
 export const pinnedGenesis = signal<string | undefined>(undefined)
-/** Namespaces seen so far, most recent last. */
-export const namespaces = signal<readonly string[]>([])
 
 export const isPinBroken = computed(
   () =>
@@ -61,7 +61,7 @@ export const isPinBroken = computed(
 export const isConfined = computed(() => account.value !== undefined && account.value.read !== 'all')
 
 export const finalHeight = computed(() =>
-  Math.max(status.value?.finalHeight ?? 0, live.value?.finalHeight ?? 0),
+  Math.max(status.value?.finalHeight ?? 0, live.value?.finalHeight ?? 0, blocks.value.at(-1)?.height ?? 0),
 )
 
 /** When the page asked for the status that it shows. */
@@ -264,10 +264,13 @@ async function refreshStatus(): Promise<void> {
   statusRequests.used = number
   statusError.value = result instanceof NodeError ? result.message : undefined
   if (result instanceof NodeError) return
-  account.value = result.own
-  status.value = result.state
-  validators.value = result.set
-  statusAt.value = askedAt
+  batch(() => {
+    account.value = result.own
+    status.value = result.state
+    validators.value = result.set
+    online.value = live.value?.online
+    statusAt.value = askedAt
+  })
 }
 
 async function loadStatus() {
@@ -287,10 +290,4 @@ async function loadStatus() {
 function mayHaveOtherChain({ finalHeight, finalBlockId, startedAt }: NodeStatus): boolean {
   const { id = finalBlockId } = blocks.value.find(({ height }) => height === finalHeight) ?? {}
   return id !== finalBlockId || nodeNow() - startedAt < Date.now() - performance.timeOrigin
-}
-
-export function rememberNamespaces(found: readonly (string | undefined)[]): void {
-  const known = new Set(namespaces.value)
-  const fresh = found.filter((name) => name !== undefined && !known.has(name)) as string[]
-  if (fresh.length > 0) namespaces.value = [...new Set([...namespaces.value, ...fresh])].slice(-200)
 }

@@ -1,50 +1,115 @@
 // Resolves searches that need requests to the node.
 import { ClientError } from '../../client/index.ts'
-import { bytesToHex } from '../../codec/index.ts'
+import { bytesToHex, decodeEnvelope, maxNamespaceBytes } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/portable/index.ts'
 import type { ProvenKey, Verdict } from '../../proofs/index.ts'
 import { keyOfData } from '../../trie/verify.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { bytesOfInput } from '../logic/message-text.ts'
 import type { Route } from '../logic/routes.ts'
-import { encodingOf, type Lookup } from '../logic/search.ts'
+import { encodingOf, type Lookup, type Target } from '../logic/search.ts'
 import { client, getJson, ignoreLag } from './api.ts'
-import { loadSummaries } from './blocks.ts'
-import { finalHeight, firstHeight, namespaces } from './feed.ts'
+import { loadBlock, loadSummaries } from './blocks.ts'
+import { finalHeight, firstHeight } from './feed.ts'
 import { findNamespace } from './namespaces.ts'
+import { Scan, type ScannedMessage } from './scan.ts'
+import { shownNamespaces } from './shown.ts'
 import { verify } from './verifier.ts'
 
-/** The view to open, or a sentence if nothing was found. */
-export function resolveLookup(lookup: Lookup): Promise<Route | string> {
-  if (lookup.kind === 'time') return findByTime(lookup.time)
-  return lookup.kind === 'hash' ? findByHash(lookup.hash) : findByText(lookup.text)
+/** The view to open, a scan that has not found it so far, or undefined if there is none. */
+export type Finding = Route | Scan | undefined
+
+const encode = (text: string) => new TextEncoder().encode(text)
+
+/** The view of the first target that exists. */
+export async function findFirst(targets: readonly Target[]): Promise<Finding> {
+  let unfinished: Scan | undefined
+  for (const target of targets) {
+    const found = 'view' in target ? target : await lookUp(target)
+    if (found instanceof Scan) unfinished ??= found
+    else if (found !== undefined) return found
+  }
+  return unfinished
 }
 
-async function findByHash(id: string): Promise<Route | string> {
+async function lookUp(lookup: Lookup): Promise<Finding> {
+  switch (lookup.kind) {
+    case 'hash':
+      return findByHash(lookup.hash)
+    case 'abbreviation': {
+      const fits = (id: string) => id.startsWith(lookup.start) && id.endsWith(lookup.end)
+      const scan = new Scan({ isBlock: fits, isMessage: ({ id }) => fits(id) })
+      return (await scan.advance()) ?? scan
+    }
+    case 'position': {
+      const [message] = (await loadBlock(lookup.height, [lookup.index]))?.block.messages ?? []
+      return message && { view: 'message', id: message.id }
+    }
+    case 'time':
+      return findByTime(lookup.time)
+    case 'namespace':
+      return findByName(lookup.text)
+    case 'text':
+      return (await findByName(lookup.text)) ?? findByText(lookup.text)
+  }
+}
+
+async function findByHash(id: string): Promise<Route | undefined> {
   if ((await client.message(id).catch(ignoreLag)) !== undefined) return { view: 'message', id }
   const block = await getJson<{ height: number }>(`/v1/blocks/${id}`)
-  return block === undefined ? 'No message or block has this id.' : { view: 'block', height: block.height }
+  return block && { view: 'block', height: block.height }
 }
 
-/** There is no full-text index. But a message's id follows from its data and namespace if it has no timestamp, and the
- *  trie key follows from the data alone. */
-async function findByText(text: string): Promise<Route | string> {
-  const encode = (value: string) => new TextEncoder().encode(value)
-  const namespace = text.trim()
-  if (encode(namespace).length <= 64 && (await findNamespace(namespace)))
-    return { view: 'namespace', namespace }
+/** Also accepts `[*]` and `[,]`, as readers spell those characters. */
+async function findByName(text: string): Promise<Route | undefined> {
+  for (const namespace of new Set([text, text.trim(), text.trim().replaceAll(/\[([*,])\]/g, '$1')]))
+    if (encode(namespace).length <= maxNamespaceBytes && (await findNamespace(namespace)))
+      return { view: 'namespace', namespace }
+  return undefined
+}
+
+/** There is no full-text index. But a message's id follows from its data and namespace if it has no timestamp, and the trie
+ *  key follows from the data alone. Only a scan finds the content of a signed message. */
+async function findByText(text: string): Promise<Finding> {
   // Text such as "2024" is also valid hex.
   const candidates = new Map(
-    [bytesOfInput(text), encode(text)].map((data) => [bytesToHex(keyOfData(data)), data]),
+    [encode(text), encode(text.trim()), bytesOfInput(text)].map((data) => [
+      bytesToHex(keyOfData(data)),
+      data,
+    ]),
   )
-  for (const [key, data] of candidates) {
-    for (const name of [undefined, ...namespaces.value.slice(-20)]) {
+  for (const data of candidates.values())
+    for (const name of [undefined, ...[...shownNamespaces.keys()].slice(-20)]) {
       const id = bytesToHex(sha256(encodingOf(data, name)))
       if ((await client.message(id).catch(ignoreLag)) !== undefined) return { view: 'message', id }
     }
+  const scan = new Scan({
+    isMessage: (message, height) => hasContent(message, height, [...candidates.values()]),
+  })
+  return (await scan.advance()) ?? (await findKey([...candidates.keys()])) ?? scan
+}
+
+async function hasContent(
+  message: ScannedMessage,
+  height: number,
+  wanted: readonly Uint8Array[],
+): Promise<boolean> {
+  const isWanted = (data: Uint8Array | undefined) =>
+    data !== undefined && wanted.some((each) => equalBytes(each, data))
+  if (isWanted(message.data)) return true
+  // A copy with a bad signature must not hide the original.
+  return (
+    isWanted(decodeEnvelope(message.data)?.content) &&
+    isWanted((await verify({ kind: 'content', message, height })).data)
+  )
+}
+
+async function findKey(keys: readonly string[]): Promise<Route | undefined> {
+  for (const key of keys) {
     const { verdict } = (await loadTrieProof(key).catch(ignoreLongAbsence)) ?? {}
     if (verdict?.ok && verdict.data !== undefined) return { view: 'key', key }
   }
-  return 'No results. Namespaces and older messages match only by their exact, complete text.'
+  return undefined
 }
 
 /** On a very long chain the node refuses to prove absence, which for a search simply means no match. */
@@ -64,9 +129,9 @@ export async function loadTrieProof(key: string) {
 }
 
 /** Binary search: block times increase with height. */
-async function findByTime(time: number): Promise<Route | string> {
+async function findByTime(time: number): Promise<Route | undefined> {
   let [low, high] = [firstHeight.value, finalHeight.value]
-  if (high === 0) return 'There are no blocks yet.'
+  if (high === 0) return undefined
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
     const [block] = await loadSummaries(middle, 1)

@@ -5,6 +5,7 @@ import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
 import { asSpans, type ProvenNamespace, type ProvenSpans, type Verdict } from '../../proofs/index.ts'
 import { eraLeadBlocks } from '../../sequencing/history.ts'
 import { protocolOfSpans } from '../../sequencing/spans.ts'
+import type { Rejection } from '../logic/rejection.ts'
 import { client, getJson } from './api.ts'
 import { verify } from './verifier.ts'
 import { loadSummaries } from './blocks.ts'
@@ -15,7 +16,8 @@ const rowsMax = 50
 /** A page of the namespace view ends after reading this many messages, even if it has fewer rows. */
 const readMax = 5_000
 const pageLifeMs = 15_000
-const blocksMax = 100
+/** The most that one request for summaries returns. */
+const blocksMax = 500
 /** With span proofs, a range extends over about this many messages of the namespace, however many blocks that is. */
 const entriesMax = 200
 /** Bounds the messages (of all namespaces) in one range, unless it is a single block: a busy chain produces megabytes
@@ -112,7 +114,7 @@ async function isFrom({ senders, name }: SenderFilter, message: IndexedMessage):
 export interface VerifiedNamespace {
   readonly proof: unknown
   readonly kind: 'namespace' | 'spans'
-  readonly verdict: Verdict<Omit<ProvenSpans, 'kind'>>
+  readonly verdict: Verdict<Omit<ProvenSpans, 'kind'>> | Rejection
 }
 
 interface Range {
@@ -120,14 +122,21 @@ interface Range {
   readonly to: number
 }
 
-/** Loads the blocks starting at `from`, or else ending at `to`. Undefined if there are none yet. */
+/** Loads as much of the range as fits in one proof: its start if it has one, or else its end. Undefined if those blocks
+ *  are not final yet. */
 export async function loadNamespaceProof(
   namespace: string,
   range: Range,
 ): Promise<VerifiedNamespace | undefined> {
   const status = await client.status()
   const kind = (status.rules ?? 1) >= protocolOfSpans ? 'spans' : 'namespace'
-  let limit = await (kind === 'spans' ? blocksToSpan(namespace, range, status) : blocksToRequest(range))
+  // A pruning node cannot prove a namespace in the blocks that lead up to its first era.
+  const oldest = status.firstHeight > 1 ? status.firstHeight + eraLeadBlocks : 1
+  const available = Math.max(1, range.to - (range.from ?? oldest) + 1)
+  let limit = await (kind === 'spans'
+    ? blocksToSpan(namespace, range, status.finalHeight)
+    : blocksToRequest(range, Math.min(available, blocksMax)))
+  limit = Math.max(1, Math.min(limit, available))
   for (;;) {
     const from = range.from ?? range.to - limit + 1
     const proof = await (kind === 'spans'
@@ -138,38 +147,29 @@ export async function loadNamespaceProof(
       ProvenNamespace | ProvenSpans
     >
     if (!verdict.ok) return { proof, kind, verdict }
+    const spans = asSpans(verdict)
+    if (spans.headers[0]?.header.height !== from)
+      return { proof, kind, verdict: { ok: false, reason: 'it is for a different range of blocks' } }
     const count = verdict.block.header.height - from + 1
     // The node truncates a large proof at the end, but the user asked for the last blocks: retry with a shorter range.
-    if (range.from !== undefined || count >= limit || count < 1)
-      return { proof, kind, verdict: { ok: true, ...asSpans(verdict) } }
+    if (range.from !== undefined || count >= limit) return { proof, kind, verdict: { ok: true, ...spans } }
     limit = count
   }
 }
 
 /** Number of blocks to request in a span proof. */
-async function blocksToSpan(
-  namespace: string,
-  { from, to }: Range,
-  { firstHeight, finalHeight }: Awaited<ReturnType<typeof client.status>>,
-): Promise<number> {
+async function blocksToSpan(namespace: string, { from, to }: Range, finalHeight: number): Promise<number> {
   const start = from === undefined ? { order: 'desc', from: `${to}/0` } : { from: `${from}/0` }
   const { messages } = await readMessages(namespace, { ...start, limit: String(entriesMax) })
   const end = messages[entriesMax - 1]?.height
-  // A pruning node cannot prove a namespace in the blocks that lead up to its first era.
-  const oldest = firstHeight > 1 ? firstHeight + eraLeadBlocks : 1
-  return Math.max(
-    1,
-    from === undefined ? to - Math.max(end ?? 1, oldest) + 1 : (end ?? finalHeight) - from + 1,
-  )
+  return from === undefined ? to - (end ?? 1) + 1 : (end ?? finalHeight) - from + 1
 }
 
 /** Number of blocks to request in a namespace proof. */
-async function blocksToRequest({ from, to }: Range): Promise<number> {
-  const first = from ?? Math.max(1, to - blocksMax + 1)
-  const limit = from === undefined ? to - first + 1 : blocksMax
+async function blocksToRequest({ from, to }: Range, limit: number): Promise<number> {
   // The sizes of blocks require the right to read everything.
   if (isConfined.peek()) return limit
-  const heights = await loadSummaries(first, limit)
+  const heights = await loadSummaries(from ?? to - limit + 1, limit)
   let blocks = 0
   let messages = 0
   for (const { messageCount } of from === undefined ? heights.toReversed() : heights) {
@@ -177,5 +177,5 @@ async function blocksToRequest({ from, to }: Range): Promise<number> {
     if (messages > messagesMax) break
     blocks += 1
   }
-  return Math.max(1, blocks)
+  return blocks
 }

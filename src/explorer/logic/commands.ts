@@ -83,12 +83,17 @@ export function readCommands(route: Route, node: string): Commands | undefined {
         ),
       }
     case 'completeness': {
-      const from = route.from ?? Math.max(1, (route.to ?? 1) - 99)
+      const { namespace, to } = route
+      const from = route.from ?? Math.max(1, (to ?? 1) - 99)
+      const [limit, flag, option] =
+        to === undefined
+          ? ['', '', '']
+          : [`&limit=${Math.max(0, to - from + 1)}`, ` --to ${to}`, `, to: ${to}`]
       return {
-        curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(route.namespace)}&from=${from}`),
-        diseq: follow(route.namespace, `--from ${from}`),
+        curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(namespace)}&from=${from}${limit}`),
+        diseq: follow(namespace, `--from ${from}${flag}`),
         typescript: program(
-          `const range = { namespace: ${JSON.stringify(escapeName(route.namespace))}, from: ${from} }\nfor await (const block of client.stream(range)) console.log(block)`,
+          `const range = { namespace: ${JSON.stringify(escapeName(namespace))}, from: ${from}${option} }\nfor await (const block of client.stream(range)) console.log(block)`,
         ),
       }
     }

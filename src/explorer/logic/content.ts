@@ -13,6 +13,7 @@ import { namesOf } from '../../membership/names.ts'
 import type { Trust } from '../../proofs/index.ts'
 import type { Message, SetChange, SetPlan } from '../../types/index.ts'
 import { visibleName } from './names.ts'
+import { timeText } from './times.ts'
 
 export interface Content {
   /** The signed content if there is a sender, otherwise the message's data. */
@@ -78,7 +79,7 @@ function summarizeSealed({ sha256 }: Trust, data: Uint8Array): Summary | undefin
       const opensAt = new Date(decodeSealed(data)?.opensAt || Number.NaN)
       return Number.isNaN(opensAt.getTime())
         ? undefined
-        : { label: 'sealed', text: `opens ${opensAt.toLocaleString()}`, opensAt: opensAt.getTime() }
+        : { label: 'sealed', text: `opens ${timeText(opensAt.getTime())}`, opensAt: opensAt.getTime() }
     }
     case 'call': {
       const sealed = decodeCall(data)
@@ -122,7 +123,7 @@ function summarizeChange({ request, approvals }: SetChange, before: SetPlan | un
       ['Validator set', String(request.number)],
       ['Validators (power)', members.join(', ')],
       ['Approved by', approvals.map(({ validator }) => nameOf(validator)).join(', ')],
-      ['Valid until', new Date(request.until).toLocaleString()],
+      ['Valid until', timeText(request.until)],
     ],
   }
 }

@@ -15,6 +15,10 @@ export function shortName(name: string): string {
   return visibleName(`${letters.slice(0, startLength).join('')}…${letters.slice(-endLength).join('')}`)
 }
 
+export function shortId(id: string): string {
+  return `${id.slice(0, 8)}…${id.slice(-6)}`
+}
+
 /** Makes distinct names look distinct: escapes invisible characters, and shows leading, trailing and repeated spaces as ␣.
  *  Right-to-left names are isolated from the surrounding text. */
 export function visibleName(name: string): string {

@@ -1,25 +1,35 @@
-// Turns the text in the search box into suggestions.
+// Turns the text in the search box into suggestions, and decides what Enter opens.
 import { encodeMessage } from '../../codec/index.ts'
-import { visibleName } from './names.ts'
+import { shortId, shortName, visibleName } from './names.ts'
 import type { Route } from './routes.ts'
+import { timeOf, timeText } from './times.ts'
 
 /** A search that needs requests to the node. */
 export type Lookup =
   | { readonly kind: 'hash'; readonly hash: string }
+  | { readonly kind: 'abbreviation'; readonly start: string; readonly end: string }
+  | { readonly kind: 'position'; readonly height: number; readonly index: number }
   | { readonly kind: 'time'; readonly time: number }
+  | { readonly kind: 'namespace'; readonly text: string }
   | { readonly kind: 'text'; readonly text: string }
+
+export type Target = Route | Lookup
 
 export interface Suggestion {
   readonly group: 'Block' | 'Message' | 'Namespace' | 'Validator' | 'Trie key' | 'Time' | 'View' | 'Search'
   readonly title: string
-  readonly target: Route | Lookup
+  readonly target: Target
+  /** Whether the text is only a part of its name, or differs in case. */
+  readonly isPartial?: boolean
 }
 
 export interface SearchContext {
-  readonly validators: readonly { readonly index: number; readonly name: string }[]
+  readonly validators: readonly { readonly index: number; readonly name: string; readonly peerId?: string }[]
   readonly namespaces: readonly string[]
-  /** The latest messages, with their previews. */
+  /** The messages that the page has shown, with their previews, newest first. */
   readonly messages: readonly { readonly id: string; readonly text: string }[]
+  /** The ids that the page has shown, by their abbreviations. */
+  readonly ids?: ReadonlyMap<string, string>
   readonly finalHeight: number
 }
 
@@ -35,55 +45,112 @@ const views = [
   'verification',
 ] as const
 const matchesMax = 5
+/** A height with or without group separators, and perhaps an index. */
+const positionPattern = /^(?:#|block )?(\d{1,3}(?:[\s,.’'_]\d{2,3})*[\s,.’'_]\d{3}|\d{1,15})(?:\/(\d{1,9}))?$/
 
 /** Suggestions, most likely first; none for empty input. */
 export function suggestionsFor(typed: string, context: SearchContext): readonly Suggestion[] {
   const text = typed.trim()
   if (text === '') return []
+  const named = matchesOf(text, context)
+  return [
+    ...readingsOf(text, context),
+    ...named.filter(({ isPartial }) => !isPartial),
+    ...named.filter(({ isPartial }) => isPartial),
+    {
+      group: 'Search',
+      title: 'Namespace or message with exactly this text',
+      target: { kind: 'text', text: typed },
+    },
+  ]
+}
+
+/** What Enter tries in turn if no suggestion is selected. The page knows only some namespaces and messages, so it asks the
+ *  node for an exact match before it settles for a partial one. */
+export function targetsFor(typed: string, context: SearchContext): readonly Target[] {
+  const rankOf = ({ group, target, isPartial }: Suggestion): number => {
+    if (isPartial) return 4
+    if ('kind' in target && target.kind === 'text') return 3
+    // Anybody can name a namespace, but that must not hide a block, an id or a pattern.
+    const isPattern = group === 'Namespace' && 'view' in target && target.view === 'namespaces'
+    return group === 'Block' || group === 'Search' || isPattern ? 0 : 2
+  }
+  const suggestions = suggestionsFor(typed, context)
+  if (suggestions.length === 0) return []
+  const ranked = suggestions
+    .filter(({ group }) => group !== 'Trie key')
+    .map((each): [number, Target] => [rankOf(each), each.target])
+  ranked.push([1, { kind: 'namespace', text: typed }])
+  return ranked.toSorted(([a], [b]) => a - b).map(([, target]) => target)
+}
+
+/** What the text means by its form alone. */
+function readingsOf(text: string, { finalHeight, ids }: SearchContext): readonly Suggestion[] {
   const lower = text.toLowerCase()
-  const suggestions: Suggestion[] = []
-  const add = (group: Suggestion['group'], title: string, target: Suggestion['target']) =>
-    suggestions.push({ group, title, target })
-  const matches = (name: string) => name.toLowerCase().includes(lower)
-  const height = Number(/^#?(\d{1,3}(?:[ ,.’'_]\d{3})+|\d{1,15})$/.exec(text)?.[1]?.replaceAll(/\D/g, ''))
-  if (height <= context.finalHeight) add('Block', `Block ${height}`, { view: 'block', height })
-  const hash = /^(?:0x)?([0-9a-f]{64})$/.exec(lower)?.[1]
+  const readings: Suggestion[] = []
+  const add = (group: Suggestion['group'], title: string, target: Target) =>
+    readings.push({ group, title, target })
+  const [, digits, index] = positionPattern.exec(lower) ?? []
+  const height = Number(digits?.replaceAll(/\D/g, ''))
+  if (height <= finalHeight) {
+    if (index === undefined) add('Block', `Block ${height}`, { view: 'block', height })
+    else add('Message', `Block ${height}, index ${index}`, { kind: 'position', height, index: Number(index) })
+  }
+  const hash = /^(?:0x)?([0-9a-f]{64})$/.exec(ids?.get(lower.replace('...', '…')) ?? lower)?.[1]
+  const [, start, end = ''] = /^([0-9a-f]{8,63})(?:…|\.{3})([0-9a-f]*)$/.exec(lower) ?? []
   if (hash !== undefined) {
     add('Search', 'Message or block with this id', { kind: 'hash', hash })
     add('Trie key', 'Prove presence or absence', { view: 'key', key: hash })
-  }
+  } else if (start !== undefined)
+    add('Search', 'Message or block with such an id', { kind: 'abbreviation', start, end })
   const time = timeOf(text)
-  if (time !== undefined)
-    add('Time', `First block after ${new Date(time).toLocaleString()}`, { kind: 'time', time })
-  const namespaces = context.namespaces.filter(matches).toSorted((a, b) => a.length - b.length)
-  for (const namespace of namespaces.slice(0, matchesMax))
-    add('Namespace', visibleName(namespace), { view: 'namespace', namespace })
+  if (time !== undefined) add('Time', `First block after ${timeText(time)}`, { kind: 'time', time })
   if (text.endsWith('*'))
     add('Namespace', `All that match ${visibleName(text)}`, { view: 'namespaces', prefix: text.slice(0, -1) })
-  for (const view of views)
-    if (view.startsWith(lower)) add('View', view.charAt(0).toUpperCase() + view.slice(1), { view })
-  for (const { index, name } of context.validators)
-    if (matches(name) || lower === `validator ${index}`)
-      add('Validator', visibleName(name || `Validator ${index}`), { view: 'validators' })
-  for (const { id, text } of context.messages.filter(({ text }) => matches(text)).slice(0, matchesMax))
-    add('Message', text, { view: 'message', id })
-  add('Search', 'Namespace or message with exactly this text', { kind: 'text', text: typed })
-  return suggestions
+  return readings
+}
+
+/** What the page knows by a name that contains the text. */
+function matchesOf(text: string, context: SearchContext): readonly Suggestion[] {
+  const lower = text.toLowerCase()
+  /** @param names the title, and other spellings. */
+  const match = (group: Suggestion['group'], target: Route, ...names: [string, ...string[]]): Suggestion[] =>
+    names.some((name) => name.toLowerCase().includes(lower))
+      ? [{ group, title: names[0], target, isPartial: !names.includes(text) }]
+      : []
+  const best = (all: readonly Suggestion[]) =>
+    all.toSorted((a, b) => Number(a.isPartial) - Number(b.isPartial)).slice(0, matchesMax)
+  const namespaces = context.namespaces
+    .toSorted((a, b) => a.length - b.length)
+    .flatMap((namespace) =>
+      match(
+        'Namespace',
+        { view: 'namespace', namespace },
+        visibleName(namespace),
+        namespace,
+        shortName(namespace),
+      ),
+    )
+  const pages = views
+    .filter((view) => view.startsWith(lower))
+    .flatMap((view) => match('View', { view }, view.charAt(0).toUpperCase() + view.slice(1), view))
+  const validators = context.validators.flatMap(({ index, name, peerId = '' }) => {
+    const aliases = [`validator ${index}`, peerId, shortId(peerId)].filter(
+      (alias) => alias.toLowerCase() === lower,
+    )
+    return match(
+      'Validator',
+      { view: 'validators' },
+      visibleName(name || `Validator ${index}`),
+      name,
+      ...aliases,
+    )
+  })
+  const messages = context.messages.flatMap(({ id, text }) => match('Message', { view: 'message', id }, text))
+  return [...best(namespaces), ...pages, ...validators, ...best(messages)]
 }
 
 /** The encoding of a message with this data and timestamp 0. Its hash is the message id. */
 export function encodingOf(data: Uint8Array, namespace?: string): Uint8Array {
   return encodeMessage({ data, timestamp: 0, ...(namespace === undefined ? {} : { namespace }) })
-}
-
-/** Parses an ISO date, or a time of day as today. Returns Unix milliseconds. */
-function timeOf(text: string): number | undefined {
-  const today = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text)
-  if (today !== null) {
-    const [, hours, minutes, seconds = '0'] = today
-    return new Date().setHours(Number(hours), Number(minutes), Number(seconds), 0)
-  }
-  if (!/^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)?)?$/.test(text)) return undefined
-  const time = Date.parse(text)
-  return Number.isNaN(time) ? undefined : time
 }

@@ -50,14 +50,21 @@ export function BlocksView({ to }: { to?: number }) {
           : 'As reported by this node. Open a block to verify it.'
       }
     >
-      <Card title={to === undefined ? 'Latest' : `Up to ${to.toLocaleString()}`} aside={<PhaseLegend />}>
+      <Card
+        title={to === undefined ? 'Latest' : `Up to ${to.toLocaleString()}`}
+        aside={
+          <span class="extra">
+            <PhaseLegend />
+          </span>
+        }
+      >
         <div {...holder}>
           {rows.length === 0 ? (
             <Placeholder loaded={isLoading ? {} : loaded} empty="No blocks." />
           ) : (
             <Table
               label="Blocks"
-              columns={['Height', 'Id?', 'Leader?', '>Messages', '>Finality', 'Phases', '>Age']}
+              columns={['Height', 'Id?', 'Leader?', '>Messages', '>Finality', 'Phases?', '>Age']}
             >
               {rows.toReversed().map(({ height, id, leader, messageCount, phases, time }) => {
                 const total = timeToFinality(phases)
@@ -72,7 +79,7 @@ export function BlocksView({ to }: { to?: number }) {
                     <td class="extra">{validatorName(leader)}</td>
                     <td class="number">{messageCount.toLocaleString()}</td>
                     <td class="number">{total === undefined ? '–' : durationOf(total)}</td>
-                    <td class="bars">
+                    <td class="extra bars">
                       <PhaseBar phases={phases} />
                     </td>
                     <td class="number quiet">{ageOf(time, now)}</td>

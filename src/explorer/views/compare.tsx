@@ -7,9 +7,10 @@ import { hrefOf } from '../logic/routes.ts'
 import { getJson, getReport, ownNode } from '../data/api.ts'
 import { verify } from '../data/verifier.ts'
 import { Card, Download, Facts, Hash, Page, Placeholder, Verdict } from '../components/common.tsx'
-import { useAsync } from '../components/hooks.ts'
+import { useAsync, useFormReset } from '../components/hooks.ts'
 
 export function CompareView({ other }: { other: string | undefined }) {
+  const form = useFormReset([other])
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     const address = String(new FormData(event.currentTarget as HTMLFormElement).get('address'))
@@ -26,16 +27,9 @@ export function CompareView({ other }: { other: string | undefined }) {
       lead="A single node can lag behind or withhold blocks. Cross-check it against a second one, ideally run by someone else."
     >
       <Card>
-        <form class="inline" onSubmit={submit}>
+        <form ref={form} class="inline" onSubmit={submit}>
           <label>
-            Address{' '}
-            <input
-              key={other}
-              name="address"
-              required
-              placeholder="http://127.0.0.1:8081"
-              defaultValue={other}
-            />
+            Address <input name="address" required placeholder="http://127.0.0.1:8081" defaultValue={other} />
           </label>
           <button type="submit" class="primary">
             Compare

@@ -1,8 +1,11 @@
 // Proves that some data is present in, or absent from, the latest state trie.
-import { BlockLink, Card, Download, Facts, Page, Placeholder, Verdict } from '../components/common.tsx'
+import { useMemo } from 'preact/hooks'
+import { equalBytes } from '../../util/bytes.ts'
+import { BlockLink, Card, Download, Facts, Link, Page, Placeholder, Verdict } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { MessageData } from '../components/message-data.tsx'
 import { loadTrieProof } from '../data/lookup.ts'
+import { Scan } from '../data/scan.ts'
 import { describeRejection } from '../logic/rejection.ts'
 
 export function KeyView({ id }: { id: string }) {
@@ -35,6 +38,10 @@ export function KeyView({ id }: { id: string }) {
                 ['Key', <code>{verdict.key}</code>],
                 ['Result', <strong>{verdict.data === undefined ? 'Absent' : 'Present'}</strong>],
                 [
+                  'Message',
+                  verdict.data && <MessageLink data={verdict.data} height={verdict.block.header.height} />,
+                ],
+                [
                   'Proof',
                   <>
                     Verified in your browser against the state root in block{' '}
@@ -44,9 +51,22 @@ export function KeyView({ id }: { id: string }) {
               ]}
             />
           </Card>
-          {verdict.data !== undefined && <MessageData data={verdict.data} namespace={undefined} />}
+          {verdict.data !== undefined && <MessageData id={id} data={verdict.data} namespace={undefined} />}
         </>
       )}
     </Page>
   )
+}
+
+/** The trie does not say which message has the data, so this reads blocks until it finds one. */
+function MessageLink({ data, height }: { data: Uint8Array; height: number }) {
+  const scan = useMemo(() => new Scan({ isMessage: (message) => equalBytes(message.data, data) }, height), [])
+  const { value, error } = useAsync(async () => ({ found: await scan.advance(), next: scan.next }), [], {
+    pollMs: 1_000,
+    isSettled: ({ found, next }) => found !== undefined || next === undefined,
+  })
+  if (value === undefined) return <>{error ?? 'Searching…'}</>
+  if (value.found !== undefined) return <Link to={value.found}>Open a message with this data</Link>
+  if (value.next === undefined) return <>In a block that this node has pruned</>
+  return <>Searching from block {value.next.toLocaleString()} down…</>
 }

@@ -1,6 +1,7 @@
 // One message: its content, its timeline from submission to finality, and its inclusion proof.
 import type { MessageState } from '../../client/index.ts'
 import type { FinalityProofJson, Verdict as ProofVerdict, Proven } from '../../proofs/index.ts'
+import { errorMessage } from '../../util/errors.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
 import { escapeInvisible } from '../../util/visible-text.ts'
 import { Attesters } from '../components/attesters.tsx'
@@ -21,13 +22,15 @@ import {
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { ContentDetails } from '../components/message-content.tsx'
-import { client, NodeError } from '../data/api.ts'
+import { client } from '../data/api.ts'
 import { loadOrder } from '../data/blocks.ts'
-import { isConfined, live, status } from '../data/feed.ts'
+import { finalHeight, isConfined, live, status } from '../data/feed.ts'
+import { loadPool } from '../data/pool.ts'
 import { verify } from '../data/verifier.ts'
 import { merkleSteps } from '../logic/merkle-steps.ts'
 import { batchOfMessage } from '../logic/order.ts'
 import { describeRejection } from '../logic/rejection.ts'
+import { preciseTimeText } from '../logic/times.ts'
 
 type ProvenMessage = Proven & { readonly kind: 'finality' }
 
@@ -36,7 +39,7 @@ export function MessageView({ id }: { id: string }) {
     pollMs: (value) => (value?.state.state === 'pending' ? 300 : 1_000),
     isSettled: (value) => value?.verdict?.ok === true,
   })
-  const { state, proof, verdict } = loaded.value ?? {}
+  const { state, proof, verdict, refusal } = loaded.value ?? {}
   return (
     <Page
       title="Message"
@@ -51,8 +54,15 @@ export function MessageView({ id }: { id: string }) {
     >
       {state === undefined ? (
         <Placeholder loaded={loaded} empty="This node has no message with this id." />
+      ) : refusal !== undefined ? (
+        <Verdict ok={false}>
+          The node calls this message final, but does not return its proof{refusal}
+        </Verdict>
       ) : verdict === undefined || proof === undefined ? (
-        <NotFinal {...state} />
+        <>
+          <NotFinal {...state} />
+          {state.state === 'pending' && !isConfined.value && <PendingContent id={id} />}
+        </>
       ) : verdict.ok ? (
         <Final id={id} path={proof.path} proven={verdict} />
       ) : (
@@ -80,6 +90,15 @@ function NotFinal({ state, reason }: MessageState) {
         )}
       </ol>
     </Card>
+  )
+}
+
+/** Nodes return the data of a pending message only in the list that the pool's view shows. */
+function PendingContent({ id }: { id: string }) {
+  const load = async () => (await loadPool()).messages.find((each) => each.id === id)
+  const { value: message } = useAsync(load, [id], { isSettled: (found) => found !== undefined })
+  return message === undefined ? null : (
+    <ContentDetails message={{ height: finalHeight.value + 1, ...message }} />
   )
 }
 
@@ -156,7 +175,7 @@ function Timeline({ id, height, index }: { id: string; height: number; index: nu
                 .toSorted(([, a], [, b]) => a - b)
                 .map(([validator, at]) => (
                   <li key={validator}>
-                    {preciseTime(at)} · {validatorName(validator)}
+                    {preciseTimeText(at)} · {validatorName(validator)}
                   </li>
                 ))}
             </ul>
@@ -171,34 +190,27 @@ function Timeline({ id, height, index }: { id: string; height: number; index: nu
   )
 }
 
-async function load(id: string) {
-  const state = await client.message(id)
-  if (state?.state !== 'final') return state && { state, proof: undefined, verdict: undefined }
-  // Without the node's verdict, the error would make a writer who may not read send the message again.
-  const proof = (await client.proof(id).catch((error: Error) => {
-    throw new NodeError(`The node calls this message final, but does not return its proof: ${error.message}`)
-  })) as FinalityProofJson | undefined
-  if (proof === undefined)
-    throw new NodeError('The node calls this message final, but does not return its proof.')
-  return {
-    state,
-    proof,
-    verdict: (await verify({
-      kind: 'proof',
-      proof,
-      subject: { kind: 'finality', id },
-    })) as ProofVerdict<ProvenMessage>,
-  }
+interface Loaded {
+  readonly state: MessageState
+  readonly proof?: FinalityProofJson
+  readonly verdict?: ProofVerdict<ProvenMessage>
+  /** Ends the sentence that says that the node does not return the proof. */
+  readonly refusal?: string
 }
 
-/** Includes milliseconds, because they decide the order. */
-function preciseTime(ms: number): string {
-  return new Date(ms).toLocaleTimeString([], {
-    hour: '2-digit',
-    minute: '2-digit',
-    second: '2-digit',
-    fractionalSecondDigits: 3,
-  })
+async function load(id: string): Promise<Loaded | undefined> {
+  const state = await client.message(id)
+  if (state?.state !== 'final') return state && { state }
+  let proof: FinalityProofJson | undefined
+  try {
+    proof = (await client.proof(id)) as FinalityProofJson | undefined
+  } catch (error) {
+    // Without the node's verdict, the error would make a writer who may not read send the message again.
+    return { state, refusal: `: ${escapeInvisible(errorMessage(error))}` }
+  }
+  if (proof === undefined) return { state, refusal: '.' }
+  const verdict = await verify({ kind: 'proof', proof, subject: { kind: 'finality', id } })
+  return { state, proof, verdict: verdict as ProofVerdict<ProvenMessage> }
 }
 
 function expiryText(expiresAt: number | undefined, height: number): string | undefined {

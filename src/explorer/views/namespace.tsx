@@ -1,7 +1,6 @@
 // One namespace: its whole log from the node's index, or a range of blocks with a proof that no message is missing.
 import { useMemo } from 'preact/hooks'
 import type { ProvenSpans } from '../../proofs/index.ts'
-import { protocolOfSpans } from '../../sequencing/spans.ts'
 import {
   Card,
   countOf,
@@ -10,11 +9,12 @@ import {
   LinkButton,
   Page,
   Placeholder,
+  Time,
   Verdict,
 } from '../components/common.tsx'
 import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
 import { NamespaceTable } from '../components/message-table.tsx'
-import { finalHeight, hasBlock, status } from '../data/feed.ts'
+import { finalHeight, hasBlock } from '../data/feed.ts'
 import { loadNamespaceProof, watchNamespace } from '../data/namespaces.ts'
 import { senders } from '../data/senders.ts'
 import { visibleName } from '../logic/names.ts'
@@ -30,20 +30,21 @@ export function NamespaceView(route: NamespaceRoute) {
     sender === undefined
       ? undefined
       : { senders: senders.value ?? new Map(), name: sender === '*' ? undefined : sender }
-  const load = useMemo(() => watchNamespace(namespace, { start, filter }), [filter && senders.value])
+  const load = useMemo(
+    () => watchNamespace(namespace, { start, filter }),
+    [start, sender, filter && senders.value],
+  )
   const loaded = useAsync(load, [load])
   const { value: { summary, page } = {}, holder } = useFrozenWhileInUse(loaded.value)
   const newest = page?.messages[0]
-  // A span proof can afford to go on to the latest block, which shows that no newer message is hidden either.
-  const isToLatest = start === undefined && (status.value?.rules ?? 1) >= protocolOfSpans
-  const to = Math.max(newest?.height ?? 0, isToLatest ? finalHeight.value : 0)
+  // The list is what the proof checks, so the list must not decide where the proof ends.
+  const to =
+    start === undefined ? Math.max(newest?.height ?? 0, finalHeight.value) : Number.parseInt(start, 10)
   const next = page?.next ?? null
   const actions = (
     <>
       <SenderChoice {...route} />
-      <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to }}>
-        Verify completeness
-      </LinkButton>
+      <LinkButton to={to > 0 && { view: 'completeness', namespace, to }}>Verify completeness</LinkButton>
     </>
   )
   const pager = (
@@ -114,23 +115,17 @@ function SenderChoice({ namespace, sender }: NamespaceRoute) {
   )
 }
 
-export function CompletenessView({
-  namespace,
-  from,
-  to = 1,
-}: {
-  namespace: string
-  from?: number
-  to?: number
-}) {
-  const loaded = useAsync(
-    () => loadNamespaceProof(namespace, { from, to: Math.max(1, to) }),
-    [namespace, from, to],
-    { isSettled: (found) => found !== undefined },
-  )
+export function CompletenessView({ namespace, from, to }: Route & { readonly view: 'completeness' }) {
+  const range = { from: from === 0 ? 1 : from, to: to ?? Number.POSITIVE_INFINITY }
+  const isEmpty = range.to < (range.from ?? 1)
+  const loaded = useAsync(async () => (isEmpty ? undefined : loadNamespaceProof(namespace, range)), [], {
+    isSettled: (found) => isEmpty || found !== undefined,
+  })
   const { proof, kind, verdict } = loaded.value ?? {}
-  const heights = verdict?.ok ? verdict.headers.map(({ header }) => header.height) : []
-  const [first = 0, last = 0] = [heights[0], heights.at(-1)]
+  const headers = verdict?.ok ? verdict.headers.map(({ header }) => header) : []
+  const [first = 0, last = 0] = [headers[0]?.height, headers.at(-1)?.height]
+  const isCutShort = to !== undefined && last < to
+  const newer = { view: 'completeness', namespace, from: last + 1, ...(isCutShort && { to }) } as const
   const actions = (
     <>
       <LinkButton to={{ view: 'namespace', namespace }}>All messages</LinkButton>
@@ -139,9 +134,7 @@ export function CompletenessView({
           Download proof
         </Download>
       )}
-      <LinkButton to={last > 0 && hasBlock(last + 1) && { view: 'completeness', namespace, from: last + 1 }}>
-        ← Newer
-      </LinkButton>
+      <LinkButton to={last > 0 && hasBlock(last + 1) && newer}>← Newer</LinkButton>
       <LinkButton to={first > 1 && hasBlock(first - 1) && { view: 'completeness', namespace, to: first - 1 }}>
         Older →
       </LinkButton>
@@ -150,9 +143,30 @@ export function CompletenessView({
   return (
     <Page title={visibleName(namespace)} lead="Namespace completeness proof" actions={actions}>
       {verdict === undefined ? (
-        <Placeholder loaded={loaded} empty="These blocks are not final yet." />
+        <Placeholder
+          loaded={loaded}
+          empty={isEmpty ? 'This range has no blocks.' : 'These blocks are not final yet.'}
+        />
       ) : verdict.ok ? (
-        <Proven key={first} blocks={verdict.blocks} range={rangeOf(first, last)} />
+        <>
+          {isCutShort && (
+            <Verdict ok={false}>
+              This proof ends before block {to.toLocaleString()}.{' '}
+              {hasBlock(last + 1) ? (
+                <Link to={newer}>Verify the next blocks</Link>
+              ) : (
+                'Later blocks are not final yet.'
+              )}
+            </Verdict>
+          )}
+          <Proven key={first} blocks={verdict.blocks} range={rangeOf(first, last)} />
+          <p class="note">
+            The proof covers <Time at={headers[0]?.time ?? 0} /> to <Time at={headers.at(-1)?.time ?? 0} />.
+            {first > 1 && ' It does not cover older blocks.'}
+            {last < finalHeight.value &&
+              ` The chain continues to block ${finalHeight.value.toLocaleString()}.`}
+          </p>
+        </>
       ) : (
         <Verdict ok={false}>Invalid proof: {describeRejection(verdict)}.</Verdict>
       )}

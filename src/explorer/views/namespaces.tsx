@@ -1,5 +1,4 @@
 // The list of namespaces, from the node's index.
-import { useState } from 'preact/hooks'
 import {
   BlockLink,
   Card,
@@ -11,15 +10,14 @@ import {
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { listNamespaces } from '../data/namespaces.ts'
+import { replaceRoute } from '../data/route.ts'
 
-export function NamespacesView({ after, prefix: linked = '' }: { after?: string; prefix?: string }) {
-  const [typed, setTyped] = useState(linked)
+export function NamespacesView({ after, prefix: typed = '' }: { after?: string; prefix?: string }) {
   // A pattern such as `orders/*` means the same as its prefix.
   const prefix = typed.replace(/\*$/, '')
   const filter = prefix === '' ? {} : { prefix }
-  // A new filter starts at its first page.
-  const start = after === undefined || typed !== linked ? {} : { after }
-  const loaded = useAsync(() => listNamespaces({ limit: '100', ...filter, ...start }), [typed], {
+  const start = after === undefined ? {} : { after }
+  const loaded = useAsync(() => listNamespaces({ limit: '100', ...filter, ...start }), [prefix, after], {
     keepsPrevious: true,
   })
   const { namespaces = [], next = null } = loaded.value ?? {}
@@ -32,7 +30,9 @@ export function NamespacesView({ after, prefix: linked = '' }: { after?: string;
         placeholder="Filter by prefix"
         maxLength={64}
         value={typed}
-        onInput={(event) => setTyped(event.currentTarget.value)}
+        onInput={({ currentTarget: { value } }) =>
+          replaceRoute({ view: 'namespaces', ...(value !== '' && { prefix: value }) })
+        }
       />
       <LinkButton to={after !== undefined && { view: 'namespaces', ...filter }}>← First</LinkButton>
       <LinkButton to={next !== null && { view: 'namespaces', ...filter, after: next }}>Next →</LinkButton>

@@ -11,7 +11,7 @@ import {
   validatorName,
   validatorNames,
 } from '../components/common.tsx'
-import { useAsync } from '../components/hooks.ts'
+import { useAsync, useFormReset } from '../components/hooks.ts'
 import { ContentPreview, type MessageAt } from '../components/message-content.tsx'
 import { loadBlock, loadOrder } from '../data/blocks.ts'
 import { batchOfMessage, explainOrder, type OrderedBatch, type VerifiedOrder } from '../logic/order.ts'
@@ -30,6 +30,7 @@ export function OrderView({
   second?: number
 }) {
   const loaded = useAsync(() => load(height, first, second), [height, first, second], {
+    keepsPrevious: true,
     pollMs: 1_000,
     isSettled: ({ order }) => order !== undefined,
   })
@@ -73,6 +74,7 @@ function Comparison({
   messages: readonly (MessageAt & { readonly index: number })[]
 }) {
   const [a = 0, b = 0] = indexes
+  const form = useFormReset([a, b])
   const last = messageCountOf(order) - 1
   const batches = [a, b].map((index) => batchOfMessage(order.batches, index))
   const start = Math.min(...batches.flatMap((batch) => [...(batch?.receivedAt.values() ?? [])]))
@@ -91,7 +93,7 @@ function Comparison({
   }
   return (
     <Card>
-      <form class="inline" onSubmit={submit}>
+      <form ref={form} class="inline" onSubmit={submit}>
         <label>
           Index <input name="first" type="number" min={0} max={last} defaultValue={a} />
         </label>

@@ -12,12 +12,13 @@ import {
   failure,
   finalHeight,
   live,
-  rememberNamespaces,
+  online,
   staleness,
   status,
   validators,
 } from '../data/feed.ts'
 import { listNamespaces } from '../data/namespaces.ts'
+import { shownNamespaces } from '../data/shown.ts'
 import { throughput } from '../logic/stats.ts'
 
 export function OverviewView() {
@@ -59,14 +60,13 @@ function Alarms() {
 
 function Totals() {
   const now = useNow()
-  const view = live.value
   const set = validators.value
   const active = set?.validators.filter(isActive) ?? []
-  const online = active.filter(({ index }) => view?.online.includes(index))
+  const onlineCount = active.filter(({ index }) => online.value?.includes(index)).length
   const list = useAsync(loadNamespaces, [], { pollMs: 10_000 }).value
   const more = list?.next === null ? '' : '+'
   const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)
-  const pool = (view ?? status.value)?.pool
+  const pool = (live.value ?? status.value)?.pool
   const rate = throughput(blocks.value, now)
   return (
     <Stats
@@ -79,7 +79,7 @@ function Totals() {
           list && `${list.namespaces.length}${more}`,
           total === undefined ? '' : `${more && 'over '}${countOf(total, 'message')}`,
         ],
-        ['Validators', view && set && `${online.length} / ${active.length}`, 'online'],
+        ['Validators', online.value && set && `${onlineCount} / ${active.length}`, 'online'],
         ['Pending', pool?.messageCount.toLocaleString(), `${sizeOf(pool?.sizeBytes ?? 0)} in pool`],
       ]}
     />
@@ -92,7 +92,7 @@ function formatRate(rate: number): string {
 
 async function loadNamespaces() {
   const list = await listNamespaces({ limit: '200' })
-  rememberNamespaces(list.namespaces.map(({ namespace }) => namespace))
+  for (const { namespace } of list.namespaces) shownNamespaces.set(namespace, true)
   return list
 }
 

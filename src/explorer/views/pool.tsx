@@ -13,24 +13,12 @@ import {
 } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
 import { ContentPreview } from '../components/message-content.tsx'
-import { client, timeoutMs } from '../data/api.ts'
-import { finalHeight, live, status } from '../data/feed.ts'
-
-const shownMax = 100
-/** Messages can be large, and the table shows only one line of each. */
-const shownBytesMax = 500_000
-
-/** Number of messages to request, based on their mean size. */
-function currentLimit(): number {
-  const { messageCount = 0, sizeBytes = 0 } = (live.value ?? status.value)?.pool ?? {}
-  return Math.min(shownMax, Math.ceil((shownBytesMax * messageCount) / Math.max(1, sizeBytes)) || shownMax)
-}
+import { finalHeight, status } from '../data/feed.ts'
+import { loadPool } from '../data/pool.ts'
 
 export function PoolView() {
   const now = useNow()
-  const loaded = useAsync(() => client.pool(currentLimit(), { signal: AbortSignal.timeout(timeoutMs) }), [], {
-    pollMs: 1_000,
-  })
+  const loaded = useAsync(loadPool, [], { pollMs: 1_000 })
   const pool = loaded.value
   const height = finalHeight.value + 1
   const maxBytes = status.value?.pool.maxBytes

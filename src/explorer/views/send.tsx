@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
 import { Card, Page, Verdict } from '../components/common.tsx'
 import { CopyAs } from '../components/copy-as.tsx'
-import { toBase64 } from '../../codec/index.ts'
+import { maxNamespaceBytes, toBase64 } from '../../codec/index.ts'
 import { ownNode, postMessage } from '../data/api.ts'
 import { kept } from '../data/reload.ts'
 import { sendCommands } from '../logic/commands.ts'
@@ -22,6 +22,11 @@ export function SendView() {
   const [isSending, setSending] = useState(false)
   const send = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
+    const { length } = new TextEncoder().encode(namespace)
+    if (length > maxNamespaceBytes) {
+      setError(`The namespace is too long: it has ${length} bytes, and the limit is ${maxNamespaceBytes}.`)
+      return
+    }
     setSending(true)
     setError(undefined)
     try {

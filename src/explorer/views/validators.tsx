@@ -17,7 +17,7 @@ import {
 import { useAsync } from '../components/hooks.ts'
 import { client, ignoreLag } from '../data/api.ts'
 import { loadSummaries } from '../data/blocks.ts'
-import { finalHeight, firstHeight, live, status, validators } from '../data/feed.ts'
+import { finalHeight, firstHeight, online, status, validators } from '../data/feed.ts'
 import type { HeightSummary, ValidatorReply } from '../data/replies.ts'
 import { verify } from '../data/verifier.ts'
 import { describeRejection } from '../logic/rejection.ts'
@@ -27,15 +27,15 @@ const heightsShown = 100
 export function ValidatorsView({ to }: { to?: number }) {
   const loaded = useAsync(() => load(to ?? finalHeight.value), [to], { keepsPrevious: true })
   const set = validators.value
-  if (set === undefined || loaded.value === undefined)
+  if (set === undefined)
     return (
       <Page title="Validators">
         <Placeholder loaded={loaded} />
       </Page>
     )
-  const { heights, sets, evidence } = loaded.value
+  const { heights = [], sets = [], evidence = [] } = loaded.value ?? {}
   const active = set.validators.filter(isActive)
-  const isOnline = (index: number) => live.value?.online.includes(index)
+  const isOnline = (index: number) => online.value?.includes(index)
   const deltaMs = status.value?.synchrony?.deltaMs
   const tolerance = `${set.faultModel === 'crash' ? 'crashed' : 'Byzantine'} power${deltaMs === undefined ? '' : `, if delays stay below ${durationOf(deltaMs)}`}`
   return (
@@ -45,7 +45,7 @@ export function ValidatorsView({ to }: { to?: number }) {
         items={[
           [
             'Online',
-            live.value && `${active.filter(({ index }) => isOnline(index)).length} / ${active.length}`,
+            online.value && `${active.filter(({ index }) => isOnline(index)).length} / ${active.length}`,
             'validators',
           ],
           ['Quorum', `${set.quorum} of ${set.powerTotal}`, 'voting power'],
@@ -101,7 +101,9 @@ export function ValidatorsView({ to }: { to?: number }) {
         )}
       </Card>
       <Card title="Evidence">
-        {evidence.length === 0 && <p class="empty">No validator is known to have double-signed.</p>}
+        {evidence.length === 0 && (
+          <Placeholder loaded={loaded} empty="No validator is known to have double-signed." />
+        )}
         {evidence.map(({ validator, proof, verdict }) => (
           <Verdict key={validator} ok={false}>
             {verdict.ok

@@ -320,7 +320,8 @@ function progressView({ replica, network, heights, presence }: ApiViewOptions): 
     finalized: ascending(votes?.finalizes.keys() ?? []),
     connected: ascending(present),
     online: ascending(new Set([...present, ...presence.relayed()])).filter(
-      (each) => each === validator || presence.stuckAt(each) === undefined,
+      // As in the health summary: a connection that has gone silent stays open for a while.
+      (each) => each === validator || (presence.offlineMs(each) ?? presence.stuckAt(each)) === undefined,
     ),
   }
 }

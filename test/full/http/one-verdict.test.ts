@@ -13,10 +13,14 @@ import { waitFor } from '../../support/wait.ts'
 const alarmsIn = (text: string) => [...new Set(text.match(/Diseq[A-Z]\w+/g))].sort().map((name) => ({ name }))
 const namesIn = (text: string) => exceptSlowness(alarmsIn(text)).map(({ name }) => name)
 
-test('the explorer, the status command and the log agree on alarms', { skip: noBrowser }, async (t) => {
-  const node = (await TestNetwork.running(t, { powers: [1] })).node(0)
+test('the explorer, the status command and the log agree on alarms and on who is online', {
+  skip: noBrowser,
+}, async (t) => {
+  const network = await TestNetwork.running(t, { powers: [3, 1] })
+  const node = network.node(0)
   const paths = homePaths(node.home)
-  await setAccounts(node.home, { anonymousClients: { bytesPerDay: 1e9, read: 'all' } })
+  for (const { home } of network.nodes)
+    await setAccounts(home, { anonymousClients: { bytesPerDay: 1e9, read: 'all' } })
   const [config, accounts] = [readFileSync(paths.config), readFileSync(paths.accounts)]
   const page = await (await aBrowser(t)).newPage()
   await page.goto(node.url)
@@ -53,4 +57,16 @@ test('the explorer, the status command and the log agree on alarms', { skip: noB
   const after = await views()
   assert.match(after.out, /^.*All validators online\./)
   assert.deepEqual([after.code, namesIn(after.out + after.overview)], [0, []])
+
+  // A paused process keeps its connections open.
+  await page.getByText('2 / 2').waitFor()
+  process.kill(network.node(1).pid, 'SIGSTOP')
+  await page.getByText('has been offline').waitFor()
+  // A new stream starts with the current state. The connection would be closed only some seconds later.
+  const live = await page.evaluate(`new Promise((resolve) =>
+    new EventSource('/v1/live').addEventListener('live', ({ data }) => resolve(JSON.parse(data))))`)
+  assert.deepEqual(live.online, [0])
+  await page.getByText('1 / 2').waitFor()
+  process.kill(network.node(1).pid, 'SIGCONT')
+  await page.getByText('2 / 2').waitFor()
 })

@@ -119,6 +119,34 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
       await page.getByRole('alert').getByText('Showing its last known state.').waitFor()
     }),
 
+    t.test('from a stopped node or a failing request, and keeps the last state meanwhile', async (t) => {
+      const { network, address, send } = await aNode(t)
+      await send('the last order')
+      const proxy = await aProxy(t, address)
+      const views = [
+        ['validators', /^\/v1\/heights/, ['1 of 1 blocks', '1 / 1', 'No validator is known']],
+        ['namespace/orders', /^\/v1\/namespaces/, ['the last order', 'Namespace with 1 message']],
+        ['pool', /^\/v1\/pool/, ['The pool is empty.']],
+      ] as const
+      const pages = await Promise.all(views.map(([route]) => open(t, `${proxy.address}/#/${route}`)))
+      const showAll = async (notice: string) => {
+        for (const [at, [, , texts]] of views.entries())
+          for (const text of [notice, ...texts]) await seen(pages[at], text)
+      }
+      await showAll('1 block verified')
+      proxy.refused = new RegExp(views.map(([, path]) => path.source).join('|'))
+      await showAll('This view is outdated.')
+      proxy.refused = undefined
+      for (const page of pages) await page.getByRole('alert').waitFor({ state: 'detached' })
+      const failures = pages.map((page, at) =>
+        page.waitForResponse(
+          (reply) => reply.status() === 502 && views[at][1].test(new URL(reply.url()).pathname),
+        ),
+      )
+      await Promise.all([network.stop(0), ...failures])
+      await showAll('Showing its last known state.')
+    }),
+
     t.test('from blocks that do not arrive', async (t) => {
       const { proxy, page } = await anOverview(t)
       proxy.refused = /^\/v1\/headers/

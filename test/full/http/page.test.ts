@@ -9,6 +9,7 @@ import { makeHome } from '../../../src/home/home.ts'
 import { refusalMessages } from '../../../src/proofs/refusal-messages.ts'
 import { senderOfSeed, signMessage, trustGenesis, VerifiedClient } from '../../../src/index.ts'
 import { softwareVersion } from '../../../src/node/version.ts'
+import { keyOfData } from '../../../src/trie/verify.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
 import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
@@ -51,6 +52,11 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       })
   const statOf = (page, name) => page.locator('.stats > div', { has: page.getByText(name, { exact: true }) })
   const follow = (page, name) => page.getByRole('link', { name, exact: true }).first().click()
+  const search = async (page, text, wanted) => {
+    await page.getByRole('combobox', { name: 'Search' }).fill(text)
+    await page.keyboard.press('Enter')
+    await page.waitForURL((url) => url.hash === wanted)
+  }
   const positions = (page) => page.locator('tbody tr > :first-child').allTextContents()
   const trust = trustGenesis(await client.genesis()).value
   const sender = senderOfSeed(new Uint8Array(32).fill(1))
@@ -73,6 +79,9 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       const page = await open()
       await follow(page, 'Send a message')
       await page.getByLabel('Message', { exact: true }).fill('sent from the page')
+      await page.locator('input[name=namespace]').fill('ä'.repeat(65))
+      await page.getByRole('button', { name: 'Send' }).click()
+      await seen(page, 'The namespace is too long: it has 130 bytes, and the limit is 64.')
       await page.locator('input[name=namespace]').fill('page')
       await page.getByRole('button', { name: 'Send' }).click()
       await seen(page, 'Final. The inclusion proof was verified')
@@ -316,27 +325,135 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       const [{ id }] = await send({ data: bytes('find me'), namespace: 'page' })
       const page = await open()
       await page.locator('.strip a').first().waitFor()
-      const search = async (text, wanted) => {
+      const cases = [
+        ['1', '#/block/1'],
+        [id.toUpperCase(), `#/message/${id}`],
+        ['page', '#/namespace/page'],
+        ['org/*', '#/namespaces?prefix=org%2F'],
+        ['node2', '#/validators'],
+        ['find me', `#/message/${id}`],
+      ]
+      for (const [text, wanted] of cases) {
         await page.keyboard.press('/')
         await page.keyboard.type(text)
         await page.keyboard.press('Enter')
         await page.waitForURL((url) => url.hash === wanted)
         await page.goto(`${node}/#/`)
       }
-      await search('1', '#/block/1')
-      await search(id.toUpperCase(), `#/message/${id}`)
-      await search('page', '#/namespace/page')
-      await search('org/*', '#/namespaces?prefix=org%2F')
-      await search('node2', '#/validators')
-      await search('find me', `#/message/${id}`)
-      // Its id depends on its nonce, so only the trie finds a message that is no longer on the overview.
-      await send({ data: bytes('with a nonce'), timestamp: 7 })
-      await page.getByRole('combobox', { name: 'Search' }).fill('with a nonce')
-      await page.getByRole('option', { name: 'with exactly this text' }).click()
-      await seen(page, /^Present$/)
       await page.getByRole('combobox', { name: 'Search' }).fill('never sent')
       await page.keyboard.press('Enter')
       await page.getByRole('alert').getByText('No results.').waitFor()
+      await page.close()
+    },
+  )
+
+  await t.test(
+    'the search opens the exact name or text, even if the page knows only a longer one',
+    async () => {
+      const signed = await sign('ship 40')
+      const [nonce, original] = await send({ data: bytes('with a nonce'), timestamp: 7 }, signed)
+      await send(
+        { ...signed, timestamp: 1 },
+        ...['invoices', 'invoices-test', 'pool'].map((namespace) => ({ data: bytes('due'), namespace })),
+      )
+      const [{ id, height }] = await send({ data: bytes('with a nonce too'), namespace: 'invoices-test' })
+      const page = await open()
+      const key = Buffer.from(keyOfData(bytes('with a nonce'))).toString('hex')
+      const cases = {
+        invoices: 'namespace/invoices',
+        'INVOICES-t': 'namespace/invoices-test',
+        pool: 'namespace/pool',
+        'with a nonce': `message/${nonce.id}`,
+        'nonce too': `message/${id}`,
+        'ship 40': `message/${original.id}`,
+        [`${nonce.id.slice(0, 8)}…${nonce.id.slice(-6)}`]: `message/${nonce.id}`,
+        [`${nonce.height}/${nonce.index}`]: `message/${nonce.id}`,
+      }
+      await page.goto(`${node}/#/block/${height}`)
+      await page.reload()
+      for (const [text, route] of Object.entries(cases)) {
+        await page.goto(`${node}/#/block/${height}`)
+        await seen(page, 'with a nonce too')
+        await search(page, text, `#/${route}`)
+      }
+      await page.goto(`${node}/#/key/${key}`)
+      await follow(page, 'Open a message with this data')
+      await page.waitForURL(`${node}/#/message/${nonce.id}`)
+      await page.close()
+    },
+  )
+
+  await t.test('the search takes signed text, times and ids as the page prints them', async () => {
+    const [{ id, height }] = await send(await sign('buy 70 crates'))
+    const page = await open('', { locale: 'de-DE', timezoneId: 'Asia/Tokyo' })
+    await seen(page, 'buy 70 crates')
+    await search(page, '70 crates', `#/message/${id}`)
+    const printed = await page.locator('time').textContent()
+    const second = Math.floor(Date.parse(await page.locator('time').getAttribute('datetime')) / 1_000) * 1_000
+    const { heights } = await (await fetch(`${node}/v1/heights`)).json()
+    await search(page, printed, `#/block/${heights.find(({ time }) => time >= second).height}`)
+    await follow(page, 'Blocks')
+    await search(page, await page.locator('tbody .hash').first().textContent(), `#/block/${height}`)
+    await page.close()
+  })
+
+  await t.test(
+    'controls that change the address keep the focus, and a pattern can be searched again',
+    async () => {
+      const page = await open('#/namespace/signed?sender=*')
+      const hasFocus = (control) =>
+        control.evaluate((element) => element === element.ownerDocument.activeElement)
+      const senders = page.getByLabel('Filter by sender')
+      await page.goto(`${node}/#/namespace/signed?sender=Anna`)
+      await seen(page, 'without a valid signature of Anna')
+      await senders.press('ArrowUp')
+      await seen(page, 'without a valid signature of a listed sender')
+      assert.ok(await hasFocus(senders))
+      await search(page, 'org/*', '#/namespaces?prefix=org%2F')
+      const prefix = page.getByLabel('Filter by prefix')
+      await prefix.clear()
+      await page.keyboard.type('invoices-')
+      await seen(page, 'invoices-test')
+      assert.equal(await prefix.inputValue(), 'invoices-')
+      await search(page, 'org/*', '#/namespaces?prefix=org%2F')
+      await seen(page, 'org/roll up%')
+      assert.equal(await prefix.inputValue(), 'org/')
+      await page.goto(`${node}/#/compare`)
+      await page.getByLabel('Address').fill(other)
+      await page.keyboard.press('Enter')
+      await seen(page, 'Both nodes have the same chain')
+      assert.ok(await hasFocus(page.getByLabel('Address')))
+      await page.close()
+    },
+  )
+
+  await t.test(
+    'a completeness proof reaches the latest block whatever the list hides, or the end that is named',
+    async (t) => {
+      const heights = []
+      for (const text of ['listed', 'hidden', 'hidden too'])
+        heights.push((await send({ data: bytes(text), namespace: 'ledger' }))[0].height)
+      const [first, second, last] = heights
+      for (const count of [1, 0]) {
+        const hide = (list) => ({ ...list, messages: list.messages.slice(3 - count) })
+        const page = await open('#/namespace/ledger', {
+          address: await aLyingNode(t, node, { '/v1/namespace-messages': hide }),
+        })
+        await seen(page, count === 0 ? 'No messages in this namespace.' : /^listed$/)
+        await follow(page, 'Verify completeness')
+        await seen(page, new RegExp(`exactly 3 messages in blocks \\d+ to ${last}\\.`))
+        await page.close()
+      }
+      const page = await open(`#/namespace/ledger?from=${first}&to=${second}`)
+      await seen(page, `exactly 2 messages in blocks ${first} to ${second}.`)
+      await page.goto(`${node}/#/namespace/ledger?from=${first}&to=${last + 1}`)
+      await seen(page, `This proof ends before block ${last + 1}.`)
+      await page.goto(`${node}/#/namespace/ledger?from=${second}&to=${first}`)
+      await seen(page, 'This range has no blocks.')
+      const older = await (await fetch(`${node}/v1/namespace-proofs?namespace=ledger&from=1&limit=1`)).json()
+      await page.route('**/v1/namespace-proofs?*', (route) => route.fulfill({ json: older }))
+      await page.goto(`${node}/#/namespace/ledger?from=${first}`)
+      await seen(page, 'Invalid proof: it is for a different range of blocks.')
       await page.close()
     },
   )
@@ -366,6 +483,24 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.locator('tbody tr').nth(1_000).waitFor()
     await follow(page, '← Newer')
     await page.waitForURL((url) => url.hash === `#/namespace/busy?from=${height}`)
+    await page.close()
+  })
+
+  await t.test('a search reads a long chain in steps, and the page of a key goes on by itself', async () => {
+    const [signed, plain] = await send(await sign('buried'), { data: bytes('buried too'), timestamp: 3 })
+    for (let round = 0; round < 2; round++)
+      await send(
+        ...Array.from({ length: 8 }, (_, at) => ({ data: new Uint8Array(200_000).fill(8 * round + at) })),
+      )
+    const page = await open('#/pool')
+    await seen(page, 'The pool is empty.')
+    await page.getByRole('combobox', { name: 'Search' }).fill('buried')
+    await page.keyboard.press('Enter')
+    await seen(page, /No results after block \d+\. Press Enter to search older blocks\./)
+    await page.keyboard.press('Enter')
+    await page.waitForURL(`${node}/#/message/${signed.id}`)
+    await search(page, 'buried too', `#/key/${Buffer.from(keyOfData(bytes('buried too'))).toString('hex')}`)
+    await page.locator(`main a[href="#/message/${plain.id}"]`).waitFor()
     await page.close()
   })
 
@@ -423,6 +558,12 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.locator('pre', { hasText: '=1+1' }).waitFor()
     await page.goto(`${node}/#/message/${long.id}`)
     await seen(page, '183,616 more bytes not shown.')
+    const download = page.waitForEvent('download')
+    await page.getByRole('button', { name: 'Download data' }).click()
+    assert.equal(readFileSync(await (await download).path(), 'utf8'), 'x'.repeat(200_000))
+    await page.getByRole('button', { name: 'Show all' }).click()
+    await page.getByText('not shown').waitFor({ state: 'detached' })
+    assert.equal(await page.locator('pre').textContent(), 'x'.repeat(200_000))
     await page.close()
   })
 
@@ -577,6 +718,9 @@ test('the explorer', { skip: noBrowser }, async (t) => {
           assert.deepEqual(found, [], `${colorScheme} ${view}`)
           const overflow = await page.evaluate('document.documentElement.scrollWidth - innerWidth')
           assert.ok(overflow <= 0, `${view} is ${overflow} px wider than the screen`)
+          const clipped = await page.evaluate(`[...document.querySelectorAll('.scroll')]
+            .filter((table) => table.scrollWidth > table.clientWidth).map((table) => table.ariaLabel)`)
+          assert.deepEqual(clipped, [], `${view} has a table that is cut off`)
         }
         await page.close()
       }
@@ -601,7 +745,9 @@ test('the explorer', { skip: noBrowser }, async (t) => {
         body: JSON.stringify({ ...pending, data: Buffer.from(pending.data).toString('base64') }),
       })
       await follow(page, 'Pool')
-      await page.getByRole('link', { name: `pending from ${sender.publicKey.slice(0, 32)}…` }).waitFor()
+      await page.getByRole('link', { name: `pending from ${sender.publicKey.slice(0, 32)}…` }).click()
+      await seen(page, `Signed by ${sender.publicKey}`)
+      assert.equal(await page.locator('pre').textContent(), 'pending')
       await follow(page, 'Overview')
       await network.stop(0)
       await seen(page, 'The node is unreachable. Showing its last known state.')
