@@ -19,6 +19,7 @@ export const toolsOf = {
     conda: [compose],
   },
   containers: { apt: [...engine, 'prometheus'], conda: [compose] },
+  firefox: { apt: ['firefox-esr'] },
   'generated-clients': { pip: ['openapi-generator-cli==7.29.0', 'openapi-python-client==0.29.1'] },
   'hostile-containers': { apt: [...engine, 'iproute2', 'nftables', 'faketime'], conda: [compose] },
   install: { apt: ['systemd'] },
