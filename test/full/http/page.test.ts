@@ -57,6 +57,9 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.keyboard.press('Enter')
     await page.waitForURL((url) => url.hash === wanted)
   }
+  const clippedTables = (page) =>
+    page.evaluate(`[...document.querySelectorAll('.scroll')]
+      .filter((table) => table.scrollWidth > table.clientWidth).map((table) => table.ariaLabel)`)
   const positions = (page) => page.locator('tbody tr > :first-child').allTextContents()
   const trust = trustGenesis(await client.genesis()).value
   const sender = senderOfSeed(new Uint8Array(32).fill(1))
@@ -382,6 +385,14 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       await page.close()
     },
   )
+
+  await t.test('the latest messages fit beside their senders on a tablet', async () => {
+    await send(await sign('sell 20 crates'))
+    const page = await open('', { viewport: { width: 1000, height: 800 } })
+    await seen(page, 'sell 20 crates')
+    assert.deepEqual(await clippedTables(page), [])
+    await page.close()
+  })
 
   await t.test('the search takes signed text, times and ids as the page prints them', async () => {
     const [{ id, height }] = await send(await sign('buy 70 crates'))
@@ -718,9 +729,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
           assert.deepEqual(found, [], `${colorScheme} ${view}`)
           const overflow = await page.evaluate('document.documentElement.scrollWidth - innerWidth')
           assert.ok(overflow <= 0, `${view} is ${overflow} px wider than the screen`)
-          const clipped = await page.evaluate(`[...document.querySelectorAll('.scroll')]
-            .filter((table) => table.scrollWidth > table.clientWidth).map((table) => table.ariaLabel)`)
-          assert.deepEqual(clipped, [], `${view} has a table that is cut off`)
+          assert.deepEqual(await clippedTables(page), [], `${view} has a table that is cut off`)
         }
         await page.close()
       }
