@@ -25,19 +25,19 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return decode(text)
 }
 
-/** @param scratch holds the result of a short text. */
+/** @param scratch may hold the result of a short text. */
 function decode(text: string, scratch?: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   try {
+    const fits = scratch !== undefined && 3 * text.length <= 4 * scratch.length
+    const written = fits ? (scratch as Platform).setFromBase64?.(text).written : undefined
+    if (fits && written !== undefined) return scratch.subarray(0, written)
     const native = text.length < longTextLength ? undefined : (Uint8Array as Platform).fromBase64?.(text)
     if (native !== undefined) return native
   } catch {
     // `atob` refuses the same texts, with the documented error.
   }
   const binary = atob(text)
-  const bytes =
-    scratch && binary.length <= scratch.length
-      ? scratch.subarray(0, binary.length)
-      : new Uint8Array(binary.length)
+  const bytes = new Uint8Array(binary.length)
   for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at)
   return bytes
 }
@@ -66,4 +66,5 @@ interface Platform {
     from(buffer: ArrayBufferLike, offset: number, length: number): { toString(encoding: 'base64'): string }
   }
   readonly fromBase64?: (text: string) => Uint8Array<ArrayBuffer>
+  readonly setFromBase64?: (text: string) => { readonly written: number }
 }

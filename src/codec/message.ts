@@ -14,6 +14,7 @@ import type {
 } from '../types/index.ts'
 import { writeU32 } from '../util/bytes.ts'
 import { bytesToHex } from '../util/hex.ts'
+import { toBase64 } from './base64.ts'
 import { commitmentEntryBytes, maxNamespaceBytes, minMessageBytes } from './limits.ts'
 import { ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter, checkUnsigned } from './writer.ts'
@@ -51,6 +52,17 @@ export function encodeMessage(message: Message): Uint8Array {
   const bytes = new Uint8Array(messageSize(message))
   putMessage(message, bytes)
   return bytes
+}
+
+/** For the encoding of a small message, because allocating it would take as long as the rest. */
+const scratch = new Uint8Array(1_024)
+
+/** `encodeMessage` in base64. */
+export function messageToBase64(message: Message): string {
+  const sizeBytes = messageSize(message)
+  const bytes = sizeBytes <= scratch.length ? scratch.subarray(0, sizeBytes) : new Uint8Array(sizeBytes)
+  putMessage(message, bytes)
+  return toBase64(bytes)
 }
 
 /** SHA-256 of a message's encoding. */

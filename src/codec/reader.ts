@@ -31,12 +31,13 @@ export function unwrap<T>(decoded: Decoded<T>): T {
   return decoded.value
 }
 
+/** The last result of `text`, and its bytes. A batch or a proof usually repeats one namespace in thousands of messages. */
+let lastText: { readonly bytes: Uint8Array; readonly text: string } | undefined
+
 export class ByteReader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
   #at = 0
-  /** The last result of `text`, and its bytes. A batch usually repeats one namespace in thousands of messages. */
-  #lastText: { readonly bytes: Uint8Array; readonly text: string } | undefined
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
@@ -91,15 +92,14 @@ export class ByteReader {
     if (size < minBytes || size > maxBytes)
       throw new DecodeError(`text of ${size} bytes, not ${minBytes} to ${maxBytes}`)
     const at = this.#take(size)
-    const last = this.#lastText
-    if (last?.bytes.length === size && this.#hasAt(at, last.bytes)) return last.text
+    if (lastText?.bytes.length === size && this.#hasAt(at, lastText.bytes)) return lastText.text
     const bytes = this.#bytes.subarray(at, at + size)
     try {
-      this.#lastText = { bytes, text: utf8.decode(bytes) }
+      lastText = { bytes: Uint8Array.from(bytes), text: utf8.decode(bytes) }
     } catch {
       throw new DecodeError('text is not UTF-8')
     }
-    return this.#lastText.text
+    return lastText.text
   }
 
   /** `count` items, each of at least `itemBytes`. */

@@ -1,7 +1,8 @@
 // Verifies finality proofs, which prove a message's position from the genesis file alone.
-import { bytesToHex, decodeMessage, decodingLimits } from '../codec/index.ts'
+import { decodeMessage, decodingLimits } from '../codec/index.ts'
 import { verifySequencePath } from '../sequencing/roots.ts'
 import type { Hash, MessageId, ReceivedMessage } from '../types/index.ts'
+import { idOfEncoded } from './hashes.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { proofTypes } from './formats.ts'
@@ -68,16 +69,16 @@ const scratch = new Uint8Array(1_024)
 
 /** Reads a message from its exact bytes. */
 export function readMessage(
-  { genesis, sha256 }: Trust,
+  trust: Trust,
   value: unknown,
   at: string,
 ): { readonly id: MessageId; readonly message: ReceivedMessage } {
-  const { limits } = decodingLimits(genesis)
+  const { limits } = decodingLimits(trust.genesis)
   const bytes = base64Of(value, limits.maxMessageBytes, at, scratch)
   const decoded = decodeMessage(bytes, limits)
   ensure(decoded.ok, 'bad-message', decoded.ok ? at : decoded.reason)
-  const message = { ...decoded.value, data: decoded.value.data.slice() }
-  return { id: bytesToHex(sha256(bytes)) as MessageId, message }
+  const message = Object.assign(decoded.value, { data: decoded.value.data.slice() })
+  return { id: idOfEncoded(trust, bytes), message }
 }
 
 export function pathOf(value: unknown, at: string): Hash[] {

@@ -20,11 +20,18 @@ export type Fields<K extends string> = { readonly [name in K]: unknown }
 
 /** The fields of an object that has exactly these fields. */
 export function fieldsOf<K extends string>(value: unknown, names: readonly K[], at: string): Fields<K> {
+  if (isObject(value) && hasInOrder(value, names)) return value as Fields<K>
   ensure(isObject(value), 'malformed', `${at} is not an object`)
   for (const name of names) ensure(Object.hasOwn(value, name), 'malformed', `${at} lacks ${name}`)
   const extra = Object.keys(value).find((name) => !(names as readonly string[]).includes(name))
   ensure(extra === undefined, 'malformed', `${at} has an unknown field`)
   return value as Fields<K>
+}
+
+/** Whether an object has just these fields in this order, as a node writes them. That is the cheapest case to recognize. */
+function hasInOrder(value: object, names: readonly string[]): boolean {
+  const keys = Object.keys(value)
+  return keys.length === names.length && keys.every((key, at) => key === names[at])
 }
 
 export function hasField(value: unknown, name: string): boolean {

@@ -4,8 +4,8 @@ import {
   bytesToHex,
   encodeCertificate,
   encodeHeader,
-  encodeMessage,
   hexToBytes,
+  messageToBase64,
   type Sha256,
   toBase64,
 } from '../codec/index.ts'
@@ -73,7 +73,7 @@ export function* makeFinalityProof({
   if (sequenced === undefined) throw new RangeError(`no message ${index}`)
   const tree = yield* MerkleTree.of(messages, ({ id }) => hexToBytes(id), sha256)
   const path = tree.path(index).map(bytesToHex)
-  const message = toBase64(encodeMessage(sequenced.message))
+  const message = messageToBase64(sequenced.message)
   const proof = { type: proofTypes.finality, ...finalHeaderJson(block), message, index, path }
   return trie === undefined ? proof : { ...proof, trie }
 }
@@ -114,8 +114,9 @@ export function* blockTable(
   messages: readonly SequencedMessage[],
   spanLeaves: readonly NamespaceLeaf[],
   sha256: Sha256,
+  rootOf?: Parameters<typeof namespaceLeaves>[2],
 ): Steps<LeafTable> {
-  const rows = (yield* namespaceLeaves(messages, sha256)).concat(spanLeaves)
+  const rows = (yield* namespaceLeaves(messages, sha256, rootOf)).concat(spanLeaves)
   return yield* tableOfLeaves(yield* mapInSteps(rows, leafOfRow), sha256)
 }
 
@@ -296,7 +297,7 @@ function messagesJson(messages: readonly IndexedMessage[]): Steps<NamespaceMessa
 }
 
 function messageJson({ index, message }: Omit<IndexedMessage, 'id'>): NamespaceMessageJson {
-  return { index, message: toBase64(encodeMessage(message)) }
+  return { index, message: messageToBase64(message) }
 }
 
 export function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {

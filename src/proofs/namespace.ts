@@ -4,7 +4,7 @@
 // block.
 import { hexToBytes } from '../codec/index.ts'
 import { verifyMerkleRange } from '../sequencing/merkle.ts'
-import { compareNamespaces, encodeNamespaceLeaf, namespaceRoot } from '../sequencing/roots.ts'
+import { compareNamespaces, encodeNamespaceLeaf } from '../sequencing/roots.ts'
 import type { Hash, Header, ReceivedMessage, MessageId } from '../types/index.ts'
 import {
   requireRange,
@@ -18,6 +18,7 @@ import type { ProvenHeader } from './header.ts'
 import { verdictOn } from './carried-sets.ts'
 import { pathOf, readMessage } from './finality.ts'
 import { proofTypes } from './formats.ts'
+import { rootOfNamespace } from './hashes.ts'
 import { type Fields, fieldsOf, hasField, hexOf, listOf, namespaceOf, u32Of } from './json.ts'
 import { ensure, type Verdict } from './refusals.ts'
 import type { Trust } from './trust.ts'
@@ -134,10 +135,7 @@ export function readMessages(
     ensure(message.namespace === namespace, 'other-namespace', location)
     return { index, id, message }
   })
-  return {
-    messages,
-    leaf: { namespace, count: messages.length, root: namespaceRoot(messages, trust.sha256) },
-  }
+  return { messages, leaf: { namespace, count: messages.length, root: rootOfNamespace(trust, messages) } }
 }
 
 export function requireAbsent(scope: Scope, tree: Tree, value: unknown): void {

@@ -147,19 +147,14 @@ export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
  *  verifiers of earlier releases refuse fields that they do not know. */
 export function withPin(position: Cursor, pin: Pin | undefined): Cursor {
   const { type, namespace, namespaces, from, number, next, checkpoint, since = 0 } = position
-  const start = number === 1 && checkpoint.time < since && { since }
-  const cursor = {
-    type,
-    namespace,
-    ...(namespaces && { namespaces }),
-    from,
-    number,
-    next,
-    checkpoint,
-    ...start,
-  }
-  if (pin === undefined || pin.height <= checkpoint.height) return cursor
-  return { ...cursor, pin: { height: pin.height, id: pin.id } }
+  // Every message gets a cursor, and object spreads would take most of that time.
+  const cursor: { -readonly [Field in keyof Cursor]: Cursor[Field] } =
+    namespaces === undefined
+      ? { type, namespace, from, number, next, checkpoint }
+      : { type, namespace, namespaces, from, number, next, checkpoint }
+  if (number === 1 && checkpoint.time < since) cursor.since = since
+  if (pin !== undefined && pin.height > checkpoint.height) cursor.pin = { height: pin.height, id: pin.id }
+  return cursor
 }
 
 /** The highest block that a cursor, or the trusted checkpoint, shows to be final. */

@@ -1,6 +1,6 @@
 // All messages of blocks, verified. Namespace proofs omit the messages without a namespace, so these are checked against
 // the `sequenceRoot` of a proven header instead.
-import { sequenceRoot } from '../../sequencing/roots.ts'
+import { rootOfBlock } from '../../proofs/hashes.ts'
 import type { ProvenHeader, Trust } from '../../proofs/index.ts'
 import type { BlockMessage } from '../../types/index.ts'
 import { ClientError, cancelled } from '../core/errors.ts'
@@ -17,7 +17,7 @@ import type { FollowerOptions } from './options.ts'
 /** The block of a proven header, with only the fields that the header commits to.
  *  @param sent as `node` has sent it. @throws ClientError `bad-proof` */
 export function provenBlock(
-  { sha256 }: Trust,
+  trust: Trust,
   { id, header }: ProvenHeader,
   sent: Pick<FollowedBlock, 'messages'>,
   node: string,
@@ -36,7 +36,7 @@ export function provenBlock(
     },
   )
   const ids = messages.map((message) => message.id)
-  if (ids.length === sent.messages.length && sequenceRoot(ids, sha256) === header.sequenceRoot)
+  if (ids.length === sent.messages.length && rootOfBlock(trust, ids) === header.sequenceRoot)
     return { height, id, time, messages }
   throw new ClientError('bad-proof', `${node} sent messages that are not those of block ${height}`, { node })
 }

@@ -4,4 +4,5 @@
 // code, because it would ask its user for permission to load libsodium.
 export { createSigner, verifySignature } from './ed25519.ts'
 export { sha256, sha256Hex } from './hash.ts'
+export { merkleRootOfIds } from './merkle-lanes.ts'
 export { verifyMany } from './verify-many.ts'

@@ -1,5 +1,6 @@
 // Caches what reads derive from final blocks, because many clients ask for the same blocks at about the same time.
 import { hexToBytes, type Sha256 } from '../../codec/index.ts'
+import { merkleRootOfIds } from '../../crypto/native/index.ts'
 import type { FinalHeaderJson } from '../../proofs/index.ts'
 import {
   blockTable,
@@ -99,7 +100,7 @@ export class BlockCache {
       const messages =
         namespaceCount === spanLeaves?.length ? [] : (await this.content(height, pace))?.messages
       if (spanLeaves === undefined || messages === undefined) return undefined
-      const table = await paced(blockTable(messages, spanLeaves, sha256), pace)
+      const table = await paced(blockTable(messages, spanLeaves, sha256, merkleRootOfIds), pace)
       return { ...table, readBytes: bytesOfMessages(messages) }
     })
   }

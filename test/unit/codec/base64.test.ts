@@ -9,7 +9,7 @@ import { fc } from '../../support/fast-check.ts'
 function withoutNativeCodecs(): typeof own {
   const entryPoints = [`${import.meta.dirname}/../../../src/codec/base64.ts`]
   const [{ text }] = buildSync({ entryPoints, bundle: true, globalName: 'codec', write: false }).outputFiles
-  const removal = 'delete Uint8Array.prototype.toBase64; delete Uint8Array.fromBase64;'
+  const removal = 'delete Uint8Array.prototype.toBase64; delete Uint8Array.fromBase64; delete Uint8Array.prototype.setFromBase64;'
   return runInNewContext(`${removal}${text}; codec`, { atob, btoa })
 }
 
@@ -33,6 +33,8 @@ for (const [platform, codec] of Object.entries({ Node: own, 'an older browser': 
       const text = start + rest
       const isCanonical = reference(Buffer.from(text, 'base64')) === text
       assert.equal(codec.fromCanonicalBase64(text) !== undefined, isCanonical, JSON.stringify(rest))
+      const inScratch = codec.fromCanonicalBase64(text, new Uint8Array(6))
+      assert.equal(inScratch && reference(inScratch), isCanonical ? text : undefined, JSON.stringify(rest))
     }
     for (let last = 0; last < 128; last++)
       for (const form of ['A?==', 'AA?=', 'AAA?', 'AA=?', '?AAA'])
