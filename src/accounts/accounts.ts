@@ -1,5 +1,6 @@
 // A node's accounts, by token and by peer.
 import type { PeerId } from '../types/index.ts'
+import { Roster } from '../util/roster.ts'
 import { Account, type AccountOptions } from './account.ts'
 import { Caller, type TokenUse } from './caller.ts'
 import { admitsEntry, type Owner, type OwnerState } from './owners.ts'
@@ -26,8 +27,8 @@ export class Accounts {
   readonly #byName = new Map<string, Account>()
   readonly #byToken = new Map<string, Account>()
   readonly #byPeer = new Map<PeerId, Account>()
-  readonly #listeners = new Set<() => void>()
   #written: AccountsFile | undefined
+  readonly #listeners = new Roster<() => void>()
   #file: AccountsFile | undefined
   #held: ReadonlySet<string> = new Set()
 
@@ -99,8 +100,7 @@ export class Accounts {
 
   /** Calls `listener` after each `replace` and `recheck`. Returns the function that unsubscribes. */
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   /** @param host the client's IP address. */

@@ -30,11 +30,12 @@ export class BodyCharge {
   }
 
   #charge(sizeBytes: number, debtMax: number): void {
+    if (this.#limiter === undefined) return
     const nowMs = this.#now()
-    const retryAfterSeconds = this.#limiter?.secondsOverDebt(this.#address, debtMax, nowMs) ?? 0
+    const retryAfterSeconds = this.#limiter.secondsOverDebt(this.#address, debtMax, nowMs)
     if (retryAfterSeconds > 0) throw rateLimited(retryAfterSeconds)
     // Carry the remainder, so that small charges add up to tokens.
-    this.#limiter?.charge(this.#address, (this.#chargedBytes % bodyBytesPerToken) + sizeBytes, nowMs)
+    this.#limiter.charge(this.#address, (this.#chargedBytes % bodyBytesPerToken) + sizeBytes, nowMs)
     this.#chargedBytes += sizeBytes
   }
 }

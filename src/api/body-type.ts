@@ -1,5 +1,6 @@
 // Checks a request's Content-Type, accepting the common aliases of each media type, and its Content-Encoding.
 import type { FastifyInstance } from 'fastify'
+import { memoizeLast } from '../util/memoize-last.ts'
 import { ApiError } from './errors.ts'
 
 export const jsonType = 'application/json'
@@ -21,16 +22,23 @@ export function nameBodyTypes(scope: FastifyInstance): void {
     const body = routeOptions.schema?.body as { content?: object } | undefined
     if (body?.content === undefined) return done()
     if (isCompressed(headers['content-encoding'])) return done(compressedBody(headers['content-encoding']))
-    const types = Object.keys(body.content)
-    const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
-    if (header === undefined) return done(hasBody ? unsupportedMediaType(types) : noBody())
-    const [mediaType = '', ...parameters] = header.split(';')
-    const type = canonicalType(mediaType.trim().toLowerCase())
-    if (!types.includes(type)) return done(unsupportedMediaType(types, header))
-    headers['content-type'] = [type, ...parameters.filter((parameter) => parameter.includes('='))].join(';')
+    if (header === undefined) {
+      const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
+      return done(hasBody ? unsupportedMediaType(Object.keys(body.content)) : noBody())
+    }
+    const { type, normalized } = parseContentType(header)
+    if (!Object.hasOwn(body.content, type))
+      return done(unsupportedMediaType(Object.keys(body.content), header))
+    headers['content-type'] = normalized
     done()
   })
 }
+
+const parseContentType = memoizeLast((header: string) => {
+  const [mediaType = '', ...parameters] = header.split(';')
+  const type = canonicalType(mediaType.trim().toLowerCase())
+  return { type, normalized: [type, ...parameters.filter((parameter) => parameter.includes('='))].join(';') }
+})
 
 /** The charset parameter, such as utf-8; undefined if absent. */
 export function charsetOf(contentType: string | undefined): string | undefined {
@@ -56,7 +64,7 @@ export function compressedBody(encoding: string | undefined): ApiError {
 }
 
 export function isCompressed(encoding: string | undefined): boolean {
-  return compressions.test(encoding ?? '')
+  return encoding !== undefined && compressions.test(encoding)
 }
 
 function canonicalType(mediaType: string): string {

@@ -2,6 +2,8 @@
 // is in X-Forwarded-For, to which each proxy appends the address that it saw. Only entries added by trusted proxies
 // are used.
 import { BlockList, isIP } from 'node:net'
+import { BoundedMap } from '../util/bounded-map.ts'
+import { memoizeLast } from '../util/memoize-last.ts'
 
 /** The headers that reverse proxies add. */
 const proxyHeaders = [
@@ -23,7 +25,19 @@ export interface RequestOrigin {
   readonly httpVersion: string
 }
 
+/** What follows from a connection's remote address alone. */
+interface Peer {
+  readonly address: string
+  readonly isTrusted: boolean
+  /** Whether the operator needs advice if it turns out to be a proxy that is not trusted. */
+  readonly isOfThisSite: boolean
+}
+
+const cachedPeersMax = 1_000
+
 export class ClientAddresses {
+  /** By remote address. Parsing one and searching the proxies would otherwise be the largest cost of admitting a request. */
+  readonly #peers = new BoundedMap<string, Peer>(cachedPeersMax)
   readonly #proxies = new BlockList()
   /** Trust every direct peer as a proxy, and use the client address that it reports. */
   readonly #isAnyPeerTrusted: boolean
@@ -46,9 +60,9 @@ export class ClientAddresses {
 
   /** The client's address: the last hop that is not a trusted proxy. */
   of({ peer, headers }: RequestOrigin): string {
+    let { address, isTrusted } = this.peerOf(peer)
+    if (!isTrusted) return address
     const hops = String(headers['x-forwarded-for'] ?? '').split(',')
-    let address = plainAddress(peer) ?? peer
-    let isTrusted = this.#isAnyPeerTrusted || this.#isProxy(address)
     while (isTrusted) {
       const next = plainAddress(hops.pop() ?? '')
       if (next === undefined) break
@@ -60,9 +74,8 @@ export class ClientAddresses {
 
   /** Returns a one-sentence hint for the operator if the request came through a proxy that hides its clients. */
   adviceOn(origin: RequestOrigin): string | undefined {
-    const peer = plainAddress(origin.peer) ?? origin.peer
-    const isTrusted = this.isTrustedProxy(peer)
-    if (isTrusted ? origin.headers['x-forwarded-for'] !== undefined : !isOfThisSite(peer)) return undefined
+    const { address: peer, isTrusted, isOfThisSite } = this.peerOf(origin.peer)
+    if (isTrusted ? origin.headers['x-forwarded-for'] !== undefined : !isOfThisSite) return undefined
     // By default, neither nginx nor HAProxy adds a header. nginx uses HTTP/1.0 upstream, and HAProxy passes on the site's name.
     const isProxied =
       proxyHeaders.some((name) => origin.headers[name] !== undefined) ||
@@ -76,8 +89,15 @@ export class ClientAddresses {
     return `requests are arriving through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/run/behind-a-proxy.md)`
   }
 
-  isTrustedProxy(address: string): boolean {
-    return this.#isAnyPeerTrusted || this.#isProxy(address)
+  /** @param remote a connection's remote address. */
+  peerOf(remote: string): Peer {
+    const known = this.#peers.get(remote)
+    if (known !== undefined) return known
+    const address = plainAddress(remote) ?? remote
+    const isTrusted = this.#isAnyPeerTrusted || this.#isProxy(address)
+    const peer = { address, isTrusted, isOfThisSite: isOfThisSite(address) }
+    this.#peers.set(remote, peer)
+    return peer
   }
 
   #isProxy(address: string): boolean {
@@ -92,10 +112,10 @@ export function isLoopback(address: string): boolean {
 }
 
 /** Whether a Host header has a name that anybody could have pointed at this machine. */
-export function isForeignHost(host = 'localhost'): boolean {
+export const isForeignHost = memoizeLast((host: string | undefined = 'localhost'): boolean => {
   const name = host.toLowerCase().replace(/:\d*$/, '')
   return !privateName.test(name) && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0
-}
+})
 
 /** Whether an address is loopback or private, as that of an operator's own proxy would be. A request with proxy headers
  *  from any other address could come from a client posing as a proxy. */

@@ -162,7 +162,7 @@ export async function submitBody(
   const submission = await ports.submitMessages(messages, {
     address,
     caller,
-    ...how,
+    since: how.since,
     isGroup: how.isGroup === true,
   })
   writes.note(write?.costBytes ?? 0, address, submission)

@@ -15,6 +15,7 @@ export function answerExpectations(server: Server): void {
 
 /** Call before reading a body. */
 export function askForBody(request: IncomingMessage): void {
+  if (request.headers.expect === undefined) return
   waiting.get(request)?.writeContinue()
   waiting.delete(request)
 }

@@ -22,7 +22,8 @@ export function identify(
       .header('diseq-genesis-hash', genesisHash)
       .header('diseq-node', nodeId)
       .header('diseq-instance', instance)
-    if (String(request.headers['diseq-genesis-hash'] ?? genesisHash).toLowerCase() !== genesisHash)
+    const chain = request.headers['diseq-genesis-hash'] ?? genesisHash
+    if (chain !== genesisHash && String(chain).toLowerCase() !== genesisHash)
       return done(
         new ApiError(
           'other-chain',

@@ -29,7 +29,8 @@ export function messageOfInput(input: MessageInput, index: number): Message {
       index,
     })
   }
-  return expiresAt === undefined ? { ...message, namespace } : { ...message, namespace, expiresAt }
+  const { timestamp } = message
+  return expiresAt === undefined ? { data, timestamp, namespace } : { data, timestamp, namespace, expiresAt }
 }
 
 /** The inverse conversion, for responses. */

@@ -30,7 +30,7 @@ export class KnownPaths {
   /** Whether this exact path has routes, but none for this method. Without this check, a route with a parameter might
    *  take the request: GET `/v1/messages/states` would match `/v1/messages/:id`. */
   lacksMethod({ url, method }: FastifyRequest): boolean {
-    const known = this.#paths.get(url.split('?', 1)[0] ?? '')
+    const known = this.#paths.get(pathOf(url))
     return known !== undefined && !known.methods.has(method)
   }
 
@@ -46,7 +46,7 @@ export class KnownPaths {
 }
 
 export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply: FastifyReply): FastifyReply {
-  const path = request.url.split('?', 1)[0] ?? ''
+  const path = pathOf(request.url)
   const known = paths.find(path)
   if (known === undefined || known.methods.has(request.method)) {
     if (!isOurs(path)) return reply.code(404).send()
@@ -65,6 +65,12 @@ export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply:
   const isPreflight = request.headers['access-control-request-method'] !== undefined
   if (request.method === 'OPTIONS' && !isPreflight) return reply.code(204).send()
   return sendError(new ApiError('method-not-allowed', `This route allows only ${allowed}.`), request, reply)
+}
+
+/** A request target without its query. */
+export function pathOf(url: string): string {
+  const queryAt = url.indexOf('?')
+  return queryAt < 0 ? url : url.slice(0, queryAt)
 }
 
 function isOurs(path: string): boolean {

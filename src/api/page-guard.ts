@@ -3,7 +3,7 @@
 // sends a POST that needs no CORS preflight, which the Origin header shows.
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type ClientAddresses, isForeignHost, isLoopback, plainAddress } from './client-address.ts'
+import { type ClientAddresses, isForeignHost, isLoopback } from './client-address.ts'
 
 /** `auto`: only if the server listens on loopback. */
 export type HostCheck = 'auto' | 'on' | 'off'
@@ -13,13 +13,13 @@ const formType = /^\s*($|text\/plain|application\/x-www-form-urlencoded|multipar
 
 export class HostGuard {
   readonly #check: HostCheck
-  readonly #proxies: Pick<ClientAddresses, 'isTrustedProxy'>
+  readonly #proxies: Pick<ClientAddresses, 'peerOf'>
   readonly #server: { address(): AddressInfo | string | null }
   #isOnLoopback: boolean | undefined
 
   constructor(
     check: HostCheck,
-    proxies: Pick<ClientAddresses, 'isTrustedProxy'>,
+    proxies: Pick<ClientAddresses, 'peerOf'>,
     server: { address(): AddressInfo | string | null },
   ) {
     this.#check = check
@@ -30,9 +30,9 @@ export class HostGuard {
   /** One sentence on why the request is refused; undefined if it may pass. */
   refusalOf({ headers, socket }: IncomingMessage): string | undefined {
     if (!this.#isOn || !isForeignHost(headers.host)) return undefined
-    const peer = plainAddress(socket.remoteAddress ?? '') ?? ''
-    if (this.#proxies.isTrustedProxy(peer)) return undefined
-    return `This node serves only its own machine, but the request names another host; if it comes through a reverse proxy, add ${peer} to the node's trustedProxies.`
+    const { address, isTrusted } = this.#proxies.peerOf(socket.remoteAddress ?? '')
+    if (isTrusted) return undefined
+    return `This node serves only its own machine, but the request names another host; if it comes through a reverse proxy, add ${address} to the node's trustedProxies.`
   }
 
   get #isOn(): boolean {

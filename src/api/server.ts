@@ -21,7 +21,7 @@ import { answerExpectations } from './continuing.ts'
 import { allowOrigins } from './cors.ts'
 import { describeRoutes } from './description.ts'
 import { ApiError, replyToBadConnection, replyWithError } from './errors.ts'
-import { KnownPaths, replyNotFound } from './not-found.ts'
+import { KnownPaths, pathOf, replyNotFound } from './not-found.ts'
 import { type ApiOptions, defaultApiOptions, defaultRateLimit } from './options.ts'
 import { HostGuard, isCrossOriginForm } from './page-guard.ts'
 import type { ApiPorts } from './ports.ts'
@@ -170,7 +170,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   app.addHook('onRequest', (request, reply, done) => {
     if (!request.is404 && !paths.lacksMethod(request)) return done()
     // HAProxy's health check sends OPTIONS unless it is given a method, and takes any 2xx for health.
-    const isProbe = request.method === 'OPTIONS' && request.url.split('?', 1)[0] === '/health/ready'
+    const isProbe = request.method === 'OPTIONS' && pathOf(request.url) === '/health/ready'
     const problem = isProbe ? readinessProblem(ports) : undefined
     if (problem === undefined) replyNotFound(paths, request, reply)
     else done(problem)
@@ -251,6 +251,8 @@ function fastifyOf(options: ApiOptions): FastifyInstance {
   const { logger } = options
   const app = fastify({
     ...(logger === undefined ? {} : { loggerInstance: logger }),
+    // Requests are not logged, so a child logger for each would only cost time.
+    childLoggerFactory: (parent) => parent,
     logController: new LogController({ disableRequestLogging: true }),
     // Body readers enforce their own timeouts, since an NDJSON upload may outlast the request timeout.
     requestTimeout: 0,

@@ -50,7 +50,8 @@ export class Waits {
 export function closeWhenDenied(response: ServerResponse, caller: Caller, needs: readonly Need[]): void {
   const watch = (): void => {
     if (!needs.every((need) => caller.allows(need))) response.socket?.destroy()
-    response.once(
+    // Not `once`, because removing a listener costs more than the rest of this function.
+    response.on(
       'close',
       caller.whenDenied(needs, () => response.destroy()),
     )

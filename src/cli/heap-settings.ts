@@ -7,6 +7,10 @@ import { setFlagsFromString } from 'node:v8'
  *  times the live data between collections, so `--heap-growing-percent` bounds that. */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 
+/** V8 may decide for good that a literal's objects belong in the old generation. If they are part of a request, each dead
+ *  one then gets its whole request promoted, which confirms the decision. */
+const noPretenuring = '--no-allocation-site-pretenuring'
+
 /** With four validators on two cores, a growth of 120% saves 4% of the memory, but adds about 14% to the p99 of finality. */
 const severalCores = ['--heap-growing-percent=150']
 
@@ -24,7 +28,7 @@ const testedVersion = '14.6.'
 export function heapFlagsFor(version: string, nodeArguments: readonly string[], cores: number): string[] {
   if (!version.startsWith(testedVersion)) return []
   const nameOf = (flag: string) => flag.replaceAll('_', '-').replace(/^--(no-?)?|=.*$/g, '')
-  const flags = [countBuffers, ...(cores === 1 ? singleCore : severalCores)]
+  const flags = [countBuffers, noPretenuring, ...(cores === 1 ? singleCore : severalCores)]
   return flags.filter((flag) => !nodeArguments.map(nameOf).includes(nameOf(flag)))
 }
 

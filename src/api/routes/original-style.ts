@@ -20,11 +20,11 @@ const chunkLength = 64 * 1024
 
 /** Passes raw bodies to the scope's routes. Like the original DISEQ, checks the content type before the body. */
 export function takeJsonBodies(scope: FastifyInstance, context: ApiContext): void {
-  scope.addHook('onRequest', async (request) => {
-    if (request.method !== 'POST') return
+  scope.addHook('onRequest', (request, _reply, done) => {
+    if (request.method !== 'POST') return done()
     const { 'content-type': type, 'content-encoding': encoding } = request.headers
-    if (!anyJsonType.test(type ?? '')) throw unsupportedMediaType([jsonType], type)
-    if (isCompressed(encoding)) throw compressedBody(encoding)
+    if (!anyJsonType.test(type ?? '')) return done(unsupportedMediaType([jsonType], type))
+    done(isCompressed(encoding) ? compressedBody(encoding) : undefined)
   })
   scope.addContentTypeParser('*', (request: FastifyRequest, payload: Readable) =>
     readRawBody(context, request, payload),

@@ -9,6 +9,13 @@ export function sendJson(reply: FastifyReply, text: string | Buffer): FastifyRep
   return reply.header('content-type', jsonType).send(text)
 }
 
+/** Like `sendJson`, for an async handler to return. If it returned the reply instead, fastify would wait for the end of
+ *  the response with six more listeners. */
+export function asJson(reply: FastifyReply, text: string): string {
+  reply.header('content-type', jsonType)
+  return text
+}
+
 /** Like `sendJson`, with an ETag: responds with 304 if the client's copy is current. The tag is weak, because nodes may
  *  hold different quorums of votes for the same block. Caches must always revalidate, because the address may since
  *  serve a recreated or rolled-back chain, and the next client may have other rights. */

@@ -40,6 +40,7 @@ interface WebAssemblyApi {
 
 /** Created on first use, because generating the code would delay the start of every command. */
 let hasher: LaneHasher | undefined
+const singleInput = new Uint8Array(LANE_BYTES)
 
 /** Hashes the messages that `addAll` adds. Their digests are complete only when this function returns, so no message
  *  may depend on another's digest. Calls must not be nested. */
@@ -60,6 +61,12 @@ export function sha256OfAll<T>(
   write: (item: T, bytes: Uint8Array) => void,
   inPlace?: (item: T) => Uint8Array | undefined,
 ): string[] {
+  const only = items.length === 1 ? items[0] : undefined
+  // A single item would leave three lanes idle.
+  if (only !== undefined && fitsLane(sizeOf(only))) {
+    write(only, singleInput)
+    return [sha256Hex(singleInput.subarray(0, sizeOf(only)))]
+  }
   const digests = Buffer.allocUnsafe(items.length * DIGEST_BYTES)
   const { view } = withView(digests)
   const texts = new Array<string | undefined>(items.length)

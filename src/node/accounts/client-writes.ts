@@ -13,8 +13,7 @@ type Head = Pick<ChainReplica['head'], 'state'>
 /** Wraps `ports.submitMessages`. Reserved messages are exempt: the node accepts only valid ones, which validators have
  *  signed. */
 export function chargeWrites(ports: Ports, accounts: Accounts, head: Head): Ports['submitMessages'] {
-  return async (messages, context) => {
-    if (accounts.file === undefined) return ports.submitMessages(messages, context)
+  const charge: Ports['submitMessages'] = async (messages, context) => {
     const { caller = accounts.callerOf(undefined) } = context
     const { account } = caller
     const index = messages.findIndex(
@@ -35,6 +34,8 @@ export function chargeWrites(ports: Ports, accounts: Accounts, head: Head): Port
       if (admission !== context.admission) admission.end()
     }
   }
+  return (messages, context) =>
+    (accounts.file === undefined ? ports.submitMessages : charge)(messages, context)
 }
 
 function storedAmong(messages: readonly Message[], submission: Submission): readonly Message[] {

@@ -3,6 +3,7 @@
 import type { Submission, SubmitRefusal } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import type { Clock } from '../../replica/ports.ts'
+import { Roster } from '../../util/roster.ts'
 
 type Place = 'the database' | 'the signing record'
 
@@ -22,7 +23,7 @@ export class DiskStall {
   /** Writes in progress, oldest first. */
   readonly #writes = new Set<Write>()
   /** Submissions in progress. */
-  readonly #refusers = new Set<(refusal: SubmitRefusal) => void>()
+  readonly #refusers = new Roster<(refusal: SubmitRefusal) => void>()
   /** Age is counted in ticks of a timer, so that a pause of the whole process is not blamed on the disk. */
   #tick = 0
   #isTicking = false
@@ -54,10 +55,12 @@ export class DiskStall {
   unlessStalled(submit: () => Promise<Submission>): Promise<Submission> {
     const refusal = this.#refusal
     if (refusal !== undefined) return Promise.resolve(refusal)
-    const { promise, resolve, reject } = Promise.withResolvers<Submission>()
-    this.#refusers.add(resolve)
-    submit().then(resolve, reject)
-    return promise.finally(() => this.#refusers.delete(resolve))
+    return new Promise((resolve, reject) => {
+      const submitted = submit()
+      const leave = this.#refusers.add(resolve)
+      submitted.then(leave, leave)
+      submitted.then(resolve, reject)
+    })
   }
 
   /** The refusal for submissions during a stall. Its code is `no-validator`, because clients of published releases fail

@@ -57,7 +57,7 @@ export class Submissions {
   #collected: Pending[] = []
   #collectedBytes = 0
   /** The requests waiting for each message, until its write completes. */
-  readonly #waiters = new Map<MessageId, Waiter[]>()
+  #waiters = new Map<MessageId, Waiter[]>()
   /** Atomic groups that are being written, by the ids of their messages. */
   readonly #groups = new Map<string, Promise<boolean>>()
   /** Whether a write is scheduled or in progress. */
@@ -262,6 +262,8 @@ export class Submissions {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
       this.#isFlushing = false
+      // A long-lived map would get every request promoted to the old generation (util/roster.ts).
+      this.#waiters = new Map(this.#waiters)
       this.#scheduleFlush()
     }
   }
@@ -344,6 +346,8 @@ export class Submissions {
       if (!isAccepted) waiter.rejected.add(id)
       if (waiter.remaining === 0) waiter.done(waiter.rejected.size === 0)
     }
+    // A replaced table of the map may still hold the list.
+    waiters.length = 0
   }
 }
 
