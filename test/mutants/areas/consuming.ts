@@ -196,7 +196,7 @@ export default [
   },
   {
     name: 'cursor-forgets-since',
-    patch: { file: 'client/consumer/cursor.ts', from: 'checkpoint.time < since &&', to: 'false &&' },
+    patch: { file: 'client/consumer/cursor.ts', from: 'checkpoint.time < since)', to: 'false)' },
     killedBy: 'a start may be a date, but no time in seconds',
   },
   {

@@ -6,14 +6,15 @@ import { heapFlagsFor } from '../../../src/cli/heap-settings.ts'
 test('this Node knows every flag that a node sets for it', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
   for (const flag of heapFlagsFor(process.versions.v8, [], 1))
-    assert.ok(known.includes(`${flag.split('=')[0]} (`), flag)
+    assert.ok(known.includes(`${flag.replace('--no-', '--').split('=')[0]} (`), flag)
 })
 
 test('other versions of V8 get no flag, and the flags of the operator win', () => {
-  assert.equal(heapFlagsFor('14.6.202', [], 1).length, 3)
+  assert.equal(heapFlagsFor('14.6.202', [], 1).length, 4)
   assert.deepEqual(heapFlagsFor('12.4.254', [], 1), [])
   const own = [
     '--no-external-memory-accounted-in-global-limit',
+    '--allocation-site-pretenuring',
     '--heap_growing_percent=50',
     '--no-optimize-gc-for-battery',
   ]
