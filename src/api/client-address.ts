@@ -124,7 +124,7 @@ function isOfThisSite(address: string): boolean {
 }
 
 /** Normalizes an address as written by proxies: with a port, bracketed, quoted or IPv4-mapped. */
-export function plainAddress(text: string): string | undefined {
+function plainAddress(text: string): string | undefined {
   const bare = text.trim().replaceAll('"', '')
   const inner = /^\[([^\]]*)\](?::\d+)?$/.exec(bare)?.[1] ?? /^([\d.]+):\d+$/.exec(bare)?.[1] ?? bare
   const address = inner.replace(/%.*$/, '').replace(/^::ffff:(?=[\d.]+$)/i, '')

@@ -35,7 +35,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
-  proofs: /^(anchor|attach-sets|json|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
+  proofs: /^(anchor|attach-sets|hashes|json|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
   replica: /^validator-sets\.ts$/,
   storage: /^(pages\/page-reader|errors|identity|whole-file)\.ts$/,

@@ -9,7 +9,8 @@ import { fc } from '../../support/fast-check.ts'
 function withoutNativeCodecs(): typeof own {
   const entryPoints = [`${import.meta.dirname}/../../../src/codec/base64.ts`]
   const [{ text }] = buildSync({ entryPoints, bundle: true, globalName: 'codec', write: false }).outputFiles
-  const removal = 'delete Uint8Array.prototype.toBase64; delete Uint8Array.fromBase64; delete Uint8Array.prototype.setFromBase64;'
+  const removal =
+    'delete Uint8Array.prototype.toBase64; delete Uint8Array.fromBase64; delete Uint8Array.prototype.setFromBase64;'
   return runInNewContext(`${removal}${text}; codec`, { atob, btoa })
 }
 

@@ -8,7 +8,12 @@ import { test } from 'node:test'
 import { build } from 'esbuild'
 import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
 import * as native from '../../../src/crypto/native/library.ts'
-import { createSigner, verifyMany, verifySignature } from '../../../src/crypto/portable/library.ts'
+import {
+  createSigner,
+  merkleRootOfIds,
+  verifyMany,
+  verifySignature,
+} from '../../../src/crypto/portable/library.ts'
 import { trustGenesis } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { provenChain } from '../../support/proven-chain.ts'
@@ -144,4 +149,8 @@ test("a signature is checked unless the library's own signer made it for its own
   assert.equal(checks, 1)
   const mixed = { ...sender, publicKey: other.publicKey }
   await assert.rejects(signMessage({ trust, sender: mixed, message }), /not an Ed25519 signature/)
+})
+
+test('only the native library has hashing lanes, so that a browser loads no WebAssembly', () => {
+  assert.deepEqual([typeof native.merkleRootOfIds, merkleRootOfIds], ['function', undefined])
 })
