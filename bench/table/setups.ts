@@ -27,6 +27,21 @@ export const setups: Readonly<Record<string, Setup>> = {
     options: `${full} --peers cometbft --validators 1`,
     loads: ['full load'],
   },
+  'sole-single': {
+    title: 'one validator, single messages',
+    options: '--rate max --form single --warm-up 20 --duration 20 --peers cometbft --validators 1',
+    loads: ['full load'],
+  },
+  'single-cold': {
+    title: 'single messages',
+    options: '--rate max --form single --warm-up 12 --duration 15 --peers cometbft',
+    loads: ['full load, cold'],
+  },
+  'single-warm': {
+    title: 'single messages',
+    options: '--rate max --form single --warm-up 45 --duration 15 --in-flight 256 --peers cometbft',
+    loads: ['full load'],
+  },
   shared: { ...twice, title: 'single messages', options: `${twice.options} ${withLaunch} --sync 300` },
   regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
   'regions-busy': {
