@@ -181,7 +181,7 @@ export function* messagesOfBatch(
 ): Generator<SequencedMessage, void> {
   const reader = new ByteReader(bytes)
   reader.raw(32)
-  for (let left = reader.u32(); left > 0; ) {
+  for (let left = reader.u32(); left > 0;) {
     const messages: Message[] = []
     for (const end = reader.offset + 4_096; left > 0 && reader.offset < end; left -= 1)
       messages.push(readMessage(reader, limits))

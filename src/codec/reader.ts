@@ -6,8 +6,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** A decoded value, or the reason why decoding failed. Decoders of untrusted input never throw. */
 export type Decoded<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly reason: string }
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string }
 
 /** Thrown and caught within this module. */
 export class DecodeError extends Error {}

@@ -251,7 +251,7 @@ export class Submissions {
       const { head } = this.#options
       let items: readonly Pending[] = collected
       // A block may be finalized during the lookup. There must be no await between the last lookup and the write.
-      for (let height = -1; height !== head.state.height; ) {
+      for (let height = -1; height !== head.state.height;) {
         height = head.state.height
         items = await this.#newOf(items)
       }
