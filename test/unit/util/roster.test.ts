@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { Roster } from '../../../src/util/roster.ts'
 import { fc } from '../../support/fast-check.ts'
 
-test('a roster has the values that were added and not removed, oldest first', () => {
-  fc.assert(
+test('a roster has the values that were added and not removed, oldest first', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat())), (steps) => {
       const [roster, model, removals] = [new Roster(), new Set(), []]
       for (const step of steps) {
