@@ -7,7 +7,6 @@ import { loadConfig } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { homePaths } from '../home/home.ts'
 import { readVotingKeys } from '../home/keys.ts'
-import { StagingDirectory } from '../home/root-directories.ts'
 import { isOnOwnChain, isUnsigned, OtherHistory, readServedFacts, ValidatorSets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
@@ -103,11 +102,7 @@ export async function checkHome({
       const stored = await LevelStore.open(directory)
       try {
         await requireOwnChain(stored, network)
-        const resume = (lent?: string) =>
-          checkResuming(directory, { network, stored, onProgress, found, checkpoint }, lent)
-        const checked = await (directory === paths.database
-          ? StagingDirectory.lend(home, '.check', resume)
-          : resume())
+        const checked = await checkResuming(directory, { network, stored, onProgress, found, checkpoint })
         height = checked.height
         network = checked.network
         databaseNumber = signingNumberOf(stored)
@@ -133,13 +128,9 @@ export async function checkHome({
 
 /** A resumed check counts only if it passes. Otherwise the fault may be with what the interrupted one left, so the check
  *  starts over. */
-async function checkResuming(
-  directory: string,
-  check: StoresCheck,
-  lent?: string,
-): ReturnType<typeof checkStores> {
+async function checkResuming(directory: string, check: StoresCheck): ReturnType<typeof checkStores> {
   checkFormat(check.stored)
-  const open = () => openScratch(directory, readFirstHeight(check.stored), lent)
+  const open = () => openScratch(directory, readFirstHeight(check.stored))
   const scratch = await open()
   if (scratch.resumed === undefined) return checkStores(scratch, check)
   const found = new Problems()

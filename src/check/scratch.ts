@@ -1,6 +1,6 @@
 // The database that `diseq check` replays a chain into. It outlives an interrupted check, and the next one continues it.
 // That misses nothing that has happened to the home meanwhile, because the two databases are compared after the replay.
-import { readdir, rm, stat } from 'node:fs/promises'
+import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Bookmark, type KeyValueStore, LevelStore } from '../storage/index.ts'
 import type { Height, KeptFrom } from '../types/index.ts'
@@ -15,15 +15,13 @@ export interface Scratch {
 }
 
 /** Opens the scratch database beside `database`, whose lock guarantees that neither is in use.
- *  @param firstHeight of that database. If it was pruned since the interruption, the check starts over.
- *  @param lent the directory to use, if this process can neither create nor remove it. */
-export async function openScratch(database: string, firstHeight: Height, lent?: string): Promise<Scratch> {
-  const directory = lent ?? `${database}.check`
+ *  @param firstHeight of that database. If it was pruned since the interruption, the check starts over. */
+export async function openScratch(database: string, firstHeight: Height): Promise<Scratch> {
+  const directory = `${database}.check`
   const bookmark = new Bookmark(join(directory, 'base'))
   const remove = async () => {
     await bookmark.clear()
-    const paths = lent === undefined ? [directory] : (await readdir(lent)).map((name) => join(lent, name))
-    for (const path of paths) await rm(path, { recursive: true, force: true })
+    await rm(directory, { recursive: true, force: true })
   }
   const [ids = 0, whole, ...identity] = await bookmark.read()
   if (whole === firstHeight && `${identity}` === `${await identityOf([database, directory])}`) {

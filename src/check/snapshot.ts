@@ -1,9 +1,9 @@
 // Lets the offline commands read a database that they cannot write, such as a read-only snapshot. LevelDB has no
 // read-only mode: it locks, recovers and rewrites its files whenever it opens.
-import { accessSync, constants, statSync } from 'node:fs'
+import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readdir, stat, symlink } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { makeTemporaryDirectory } from '../home/root-directories.ts'
 import { namesIn, StorageError } from '../storage/index.ts'
 
 /** Runs `action` on the database's directory if it is writable, and otherwise on a temporary copy of LevelDB's files.
@@ -14,11 +14,12 @@ export async function withWritable<T>(
   action: (directory: string) => Promise<T>,
 ): Promise<T> {
   if (isWritable(database)) return action(database)
-  const { path: folder, parent, remove } = makeTemporaryDirectory('diseq-snapshot-')
+  const folder = mkdtempSync(join(tmpdir(), 'diseq-snapshot-'))
+  const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
   process.once('exit', remove)
   try {
     const directory = join(folder, 'database')
-    await copy(database, directory, parent)
+    await copy(database, directory)
     return await action(directory)
   } finally {
     process.off('exit', remove)
@@ -36,7 +37,7 @@ function isWritable(directory: string): boolean {
   }
 }
 
-async function copy(database: string, directory: string, tmpdir: string): Promise<void> {
+async function copy(database: string, directory: string): Promise<void> {
   const before = await listingOf(database)
   let failure: unknown
   try {
@@ -53,7 +54,7 @@ async function copy(database: string, directory: string, tmpdir: string): Promis
   if (before !== (await listingOf(database)))
     throw new StorageError('home-locked', `${database} is in use by another diseq process; stop it first`)
   if (!(failure instanceof Error)) return
-  const message = `${database} is read-only, and cannot be copied to ${tmpdir} (TMPDIR): ${failure.message}`
+  const message = `${database} is read-only, and cannot be copied to ${tmpdir()} (TMPDIR): ${failure.message}`
   throw new StorageError('open-failed', message, { cause: failure })
 }
 

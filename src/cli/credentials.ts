@@ -13,7 +13,6 @@ import {
 import { FailureReports } from '../client/core/reports.ts'
 import { parseTokenFile } from '../client/core/token-file.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { withRightsToRead } from '../home/root-access.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
@@ -158,11 +157,7 @@ export async function loadCredentials(
     if (token !== '' && known.has(prefix))
       throw new UsageError(`${url}: pass either a token or a password, not both`)
     // A pipe can be read only once.
-    if (
-      tokenFile === undefined ||
-      known.has(prefix) ||
-      !withRightsToRead(tokenFile, (own) => statSync(own)).isFile()
-    )
+    if (tokenFile === undefined || known.has(prefix) || !statSync(tokenFile).isFile())
       takeCredentials({ url, token })
     else
       takeToken(url, token, () => {

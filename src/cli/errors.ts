@@ -4,7 +4,7 @@ import { CredentialsDropped } from '../client/core/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
-import { currentRestriction, isRestricted } from '../storage/identity.ts'
+import { hasOwnersRights } from '../storage/owner-reads.ts'
 import { lowPortRefusal } from '../util/errors.ts'
 
 /** Incorrect usage: exit code 2. */
@@ -74,11 +74,7 @@ export function lineOf(error: unknown): string {
   if (denied !== null) return `${denied[1]}: ${lowPortRefusal}`
   if (code !== undefined && syscall !== undefined) return systemLine({ code, syscall, path, message })
   // LevelDB reports the system error only as text.
-  if (
-    code === 'open-failed' &&
-    currentRestriction() !== undefined &&
-    /permission denied/i.test(message ?? '')
-  )
+  if (code === 'open-failed' && hasOwnersRights() && /permission denied/i.test(message ?? ''))
     return `${oneLine(message ?? '')}; root works in a home as the home's owner, so give the database's files to that user`
   // A typed error from another module, whose message is already fit for users.
   if (code !== undefined && message !== undefined)
@@ -127,7 +123,7 @@ function systemLine({
       return `${location}: no such file or directory`
     case 'EACCES':
     case 'EPERM':
-      return path !== undefined && isRestricted(path)
+      return hasOwnersRights(path)
         ? `${location}: permission denied for the home's owner, as whom root works in a home; check who owns this file, and where a symlink leads`
         : `${location}: permission denied; use another directory, or run as its owner`
     case 'EISDIR':

@@ -3,8 +3,8 @@ import { chmodSync, lchownSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { homePaths } from '../home/home-paths.ts'
-import { quietly, withRightsToEdit } from '../home/root-access.ts'
 import { behindLinks, replaceFileSync } from '../storage/whole-file.ts'
+import { quietly } from '../util/quietly.ts'
 import { Failure } from './errors.ts'
 
 interface Wording {
@@ -22,12 +22,12 @@ export async function whileLocked<T>(
 ): Promise<T> {
   const lock = `${behindLinks(path)}.lock`
   try {
-    if (!(await until(() => withRightsToEdit(path, (target) => tryLock(`${target}.lock`)))))
+    if (!(await until(() => tryLock(lock))))
       throw new Failure(`${lock}: another command is changing ${subject}; if none is, delete this file`)
     try {
       return action()
     } finally {
-      withRightsToEdit(path, (target) => rmSync(`${target}.lock`))
+      rmSync(lock)
     }
   } catch (error) {
     if (!['EROFS', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
@@ -57,14 +57,13 @@ function tryLock(path: string): boolean {
 }
 
 export function rewrite(path: string, text: string): void {
-  withRightsToEdit(path, (target) => {
-    const before = statSync(target, { throwIfNoEntry: false })
-    replaceFileSync(target, text, { mode: before?.mode ?? 0o666 })
-    // The umask applies to a new file, and could take the node's right to read it. A share may refuse the change.
-    if (before?.isFile()) quietly(() => chmodSync(target, before.mode))
-    // The node may be allowed to read the file only as its owner or by its group. A new file in a home that only root can
-    // write to goes to the owner of the keys.
-    const owner = before ?? quietly(() => statSync(homePaths(dirname(target)).keys))
-    if (owner !== undefined && process.geteuid?.() === 0) lchownSync(target, owner.uid, owner.gid)
-  })
+  const target = behindLinks(path)
+  const before = statSync(target, { throwIfNoEntry: false })
+  replaceFileSync(target, text, { mode: before?.mode ?? 0o666 })
+  // The umask applies to a new file, and could take the node's right to read it. A share may refuse the change.
+  if (before?.isFile()) quietly(() => chmodSync(target, before.mode))
+  // The node may be allowed to read the file only as its owner or by its group. A new file in a home that only root can
+  // write to goes to the owner of the keys.
+  const owner = before ?? quietly(() => statSync(homePaths(dirname(target)).keys))
+  if (owner !== undefined && process.geteuid?.() === 0) lchownSync(target, owner.uid, owner.gid)
 }

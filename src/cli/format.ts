@@ -1,5 +1,4 @@
 // Formats values for terminal output.
-import { withoutAliases } from '../storage/identity.ts'
 import { escapeControls, escapeInvisible, isPrintable } from '../util/visible-text.ts'
 
 /** Rows with their columns aligned. */
@@ -51,8 +50,7 @@ export function formatOutput(text: string): string {
 }
 
 /** Shell-quotes a word, for commands that users copy. */
-export function shellWord(given: string): string {
-  const text = withoutAliases(given)
+export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 

@@ -2,7 +2,6 @@
 import { type Command, CommanderError } from 'commander'
 import { refuseHalfRestored } from '../home/backup/unfinished-restore.ts'
 import { softwareVersion } from '../node/version.ts'
-import { withoutAliases } from '../storage/identity.ts'
 import { type Context, defaultNode, hasDefaultNode } from './command.ts'
 import {
   addCredentialOptions,
@@ -11,11 +10,11 @@ import {
   needsAccount,
   withoutSecrets,
 } from './credentials.ts'
+import { dropRootFor, restrictRootFor } from './drop-root.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { helpWidthOf } from './help.ts'
 import { homeVariableHint, refuseBackup } from './home-folder.ts'
-import { restrictRootFor } from './home-owner.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
@@ -85,8 +84,8 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
 /** Runs `diseq` with these arguments and resolves with its exit code. Never throws. */
 export async function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
   // Untrusted names, paths and messages must not move the cursor or forge lines.
-  const print = (line: string) => terminal.print(formatOutput(withoutAliases(line)))
-  const note = (line: string) => terminal.note(formatOutput(withoutAliases(line)))
+  const print = (line: string) => terminal.print(formatOutput(line))
+  const note = (line: string) => terminal.note(formatOutput(line))
   const silence = new Silence({ ...terminal, print, note })
   const context: Context = { terminal: silence.terminal, exitCode: exitCodes.done }
   const forgetCredentials = keepCredentials()
@@ -105,7 +104,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
     const { exitCode, line } = explain(mistake === undefined ? error : new UsageError(mistake))
     const hint = homeVariableHint(error, terminal.env)
     const shown = (text = '') => withoutSecrets(text, [...args, terminal.env.DISEQ_NODE])
-    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(withoutAliases(line) + hint))}`)
+    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(line + hint))}`)
     if (isDebugging(args) && error instanceof Error) terminal.note(shown(error.stack))
     return exitCode
   } finally {
@@ -141,14 +140,13 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     else if (command.name() !== 'send') terminal.outliveReader?.()
     for (const flag of (command as TerminalCommand).overridden)
       throw new UsageError(`${flag} is given more than once, with different values; keep only one`)
-    const named: unknown = command.getOptionValue('home')
-    if (typeof named === 'string' && command.name() !== 'restore') refuseBackup(named)
+    context.afterCommand = restrictRootFor(command, terminal)
+    const home: unknown = command.getOptionValue('home')
+    if (typeof home === 'string' && command.name() !== 'restore') refuseBackup(home)
     // A pod's init container waits for the restore, and the service's commands check for themselves.
     const handlesRestore =
       command.name() === 'restore' || ['kubernetes', 'service'].includes(command.parent?.name() ?? '')
-    if (typeof named === 'string' && !handlesRestore) refuseHalfRestored(named)
-    context.afterCommand = await restrictRootFor(command, terminal)
-    const home: unknown = command.getOptionValue('home')
+    if (typeof home === 'string' && !handlesRestore) refuseHalfRestored(home)
     if (typeof home === 'string' && needsAccount(command))
       (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
     const finishHome =
@@ -157,6 +155,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
         : undefined
     await loadCredentials(command, terminal, () => defaultNode(terminal.env))
     await finishHome?.()
+    await dropRootFor(command)
   })
   const all = Object.entries(commands).flatMap(([heading, group]) =>
     Object.entries(group).map(([name, load]) => ({ heading, name, load })),

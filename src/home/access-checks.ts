@@ -12,7 +12,7 @@ import { permissioningOf } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { requirePrivateKeys } from './privacy.ts'
-import { quietly } from './root-access.ts'
+import { quietly } from '../util/quietly.ts'
 import { isThere, readTextFile } from './text.ts'
 
 const anonymousLines = {

@@ -6,7 +6,6 @@ import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
 import type { FaultModel } from '../types/index.ts'
 import { isClosedGenesis } from './closed.ts'
 import { guardOptions, type GuardSources } from './guard-rules.ts'
-import { reachable } from '../storage/identity.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import type { Read } from './option-types.ts'
@@ -139,7 +138,7 @@ export function sourceOf({ layers, kept }: Settings, key: OptionKey): string | u
 }
 
 export function accountsPathOf(home: string, { accountsFile }: Pick<NodeConfig, 'accountsFile'>): string {
-  return reachable(isAbsolute(accountsFile) ? accountsFile : join(home, accountsFile))
+  return isAbsolute(accountsFile) ? accountsFile : join(home, accountsFile)
 }
 
 /** @throws HomeError if an option does not apply to the chain's fault model. */

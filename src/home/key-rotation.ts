@@ -12,7 +12,6 @@ import {
   readServedSets,
   readSigningNumber,
 } from '../storage/index.ts'
-import { withRightsFor } from '../storage/identity.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { Genesis, PeerId, PublicKey } from '../types/index.ts'
 import { loadConfig } from './config.ts'
@@ -27,7 +26,7 @@ import {
   readKeys,
   readVotingKeys,
 } from './keys.ts'
-import { quietly } from './root-access.ts'
+import { quietly } from '../util/quietly.ts'
 import { isThere, readFile } from './text.ts'
 
 interface Rotation {
@@ -66,7 +65,7 @@ export function waitingPeerId(home: string): PeerId | undefined {
 /** The directories of the keys that rotations have replaced, each in the layout of a home. */
 export function retiredHomes(home: string): string[] {
   const folder = join(homePaths(home).keys, retiredFolder)
-  return (exists(folder) ? withRightsFor(folder, (own) => readdirSync(own)) : [])
+  return (exists(folder) ? readdirSync(folder) : [])
     .filter((name) => /^before-[0-9a-f]{16}$/.test(name))
     .sort()
     .map((name) => join(folder, name))

@@ -1,16 +1,27 @@
 // Moves a stopped node's home (`diseq move`). The signing record and the keys move together, so the validator can sign
 // immediately at the new location and can never double-sign from the old one.
-import { closeSync, readdirSync, readlinkSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
-import { asOwner, withRightsFor } from '../storage/identity.ts'
+import { readdirSync, readlinkSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { LevelStore, lockRecord, StorageError } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
-import { give, nextOwnerOf } from './backup/owner.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { canRedirect, pinDirectory } from './root-access.ts'
-import { inDirectory } from './root-directories.ts'
+import { canExchange, claimDirectory, closedAbove, give, otherOwnerOf } from './owner.ts'
+import { withTasks } from './owner-process.ts'
 import { readTextFile } from './text.ts'
+
+/** What root leaves to the home's owner wherever that user could redirect it. */
+export const tasks = {
+  requireUnused,
+  anchorLinks,
+  rename,
+  makeParent: (path: string) => makeFolderSync(dirname(path)),
+  removeNote: (home: string) => rmSync(homePaths(home).movedTo, { force: true }),
+  leaveNote(home: string, target: string): void {
+    makeFolderSync(home, 0o700)
+    replaceFileSync(homePaths(home).movedTo, `this home was moved to ${target}\n`)
+  },
+}
 
 /** @returns the database's directory if it is symlinked elsewhere and was not moved.
  *  @throws HomeError; StorageError `home-locked` while a node or a signer is using the home. */
@@ -26,40 +37,30 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     )
   if (exists(target) && readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo))
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
-  await asOwner(from, requireUnused)
-  const owner = nextOwnerOf(from, undefined)
-  withRightsFor(source, (own) => anchorLinks(own, source))
-  inParentOf(target, (newPath) => {
+  const owner = otherOwnerOf(from)
+  if (owner !== undefined) claimDirectory(target, owner)
+  const isOpen = (path: string) => owner !== undefined && canExchange(path, owner)
+  const isClosed = owner !== undefined && closedAbove(source, owner) !== undefined
+  await withTasks({ owner, tasks, url: import.meta.url, cwd: source }, async (runTask) => {
+    // The child begins in the home, because it may be unable to reach it.
+    const inside = isClosed ? '.' : source
+    await runTask('requireUnused', inside)
+    await runTask('anchorLinks', inside, source)
+    if (isOpen(dirname(target))) await runTask('makeParent', target)
+    else tasks.makeParent(target)
     // The rename replaces only an empty directory.
-    if (exists(newPath)) inParentOf(homePaths(target).movedTo, (note) => rmSync(note, { force: true }))
-    inParentOf(source, (oldPath) => rename(oldPath, newPath, to))
-  })
-  await inDirectory(source, async (path) => {
-    makeFolderSync(path, 0o700)
-    replaceFileSync(homePaths(path).movedTo, `this home was moved to ${target}\n`)
-    for (const each of [homePaths(path).movedTo, `${path}/.`]) give(each, owner)
+    if (isOpen(target)) await runTask('removeNote', target)
+    else tasks.removeNote(target)
+    // A rename follows the symlinks on the way to its entries, but not the entries themselves.
+    const isLed = isOpen(from) && source !== resolve(from)
+    if (isLed || isOpen(dirname(target)) || (!isClosed && isOpen(dirname(source))))
+      await runTask('rename', source, target, to)
+    else rename(source, target, to)
+    if (!isClosed && isOpen(source)) return runTask('leaveNote', source, target)
+    tasks.leaveNote(source, target)
+    for (const path of [homePaths(source).movedTo, source]) give(path, owner)
   })
   return paths.database === join(from, 'database') ? {} : { databaseAt: paths.database }
-}
-
-/** Creates a path's directory. @param action gets a form of the path that the home's owner cannot redirect. */
-function inParentOf(path: string, action: (path: string) => void): void {
-  if (!canRedirect(dirname(path))) {
-    makeFolderSync(dirname(path))
-    action(path)
-    return
-  }
-  const parent = pinDirectory(dirname(path), 0o777)
-  if (parent === undefined)
-    throw new HomeError(
-      'wrong-config',
-      `${path}: the path has a symlink that root has not made; name the real path`,
-    )
-  try {
-    action(join(parent.alias, basename(path)))
-  } finally {
-    closeSync(parent.descriptor)
-  }
 }
 
 /** @param name of the destination, for errors. @throws HomeError */

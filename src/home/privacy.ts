@@ -2,7 +2,7 @@
 import { chmodSync, statSync } from 'node:fs'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { quietly } from './root-access.ts'
+import { quietly } from '../util/quietly.ts'
 
 const stickyBit = 0o1000
 

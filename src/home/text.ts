@@ -1,10 +1,11 @@
 // Tolerant reading of human-edited files and values for commands and homes, based on codec/text-encoding.ts.
-import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText, withPlainLineEnds } from '../codec/index.ts'
+import { readAllowed } from '../storage/owner-reads.ts'
+import { errorCode, toError } from '../util/errors.ts'
 import { HomeError } from './home-error.ts'
-import { withRightsToRead } from './root-access.ts'
 
 export {
   decodeText,
@@ -26,29 +27,36 @@ export function readTextFile(path: string): string {
 /** Whether a path exists. A dangling symlink counts, because its file is missing rather than deliberately omitted.
  *  @throws the OS error if permission is denied, which `existsSync` reports as absence. */
 export function isThere(path: string): boolean {
+  if (heldContents.has(path)) return errorCode(heldContents.get(path)) !== 'ENOENT'
   try {
-    return withRightsToRead(path, (own) => lstatSync(own, { throwIfNoEntry: false })) !== undefined
+    return lstatSync(path, { throwIfNoEntry: false }) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return false
     throw error
   }
 }
 
-/** Commands read a home's files and their own arguments through this function, which applies root-access.ts. It adds the
+/** Commands read a home's files and their own arguments through this function, which applies owner-reads.ts. It adds the
  *  path to errors, because the OS error for a directory omits it. */
 export function readFile(path: string): Buffer {
   try {
-    return heldContents.get(path) ?? withRightsToRead(path, readOrRecall)
+    const held = heldContents.get(path)
+    if (held instanceof Error) throw held
+    return held ?? readOrRecall(path)
   } catch (error) {
     throw Object.assign(error as NodeJS.ErrnoException, { path })
   }
 }
 
-const heldContents = new Map<string, Buffer>()
+const heldContents = new Map<string, Buffer | Error>()
 
 /** Reads a file now for every later `readFile`, because the process is about to lose the right to. */
 export function holdFile(path: string): void {
-  heldContents.set(path, readFile(path))
+  try {
+    heldContents.set(path, readFile(path))
+  } catch (error) {
+    heldContents.set(path, toError(error))
+  }
 }
 
 /** By path and inode. A pipe, as from `<(command)`, gives its bytes only once, and a command may read a file twice. */
@@ -56,9 +64,9 @@ const pipeContents = new Map<string, Buffer>()
 
 function readOrRecall(path: string): Buffer {
   const stats = statSync(path, { throwIfNoEntry: false })
-  if (stats?.isFIFO() !== true) return readFileSync(path)
+  if (stats?.isFIFO() !== true) return readAllowed(path)
   const key = `${stats.ino} ${path}`
-  const bytes = pipeContents.get(key) ?? readFileSync(path)
+  const bytes = pipeContents.get(key) ?? readAllowed(path)
   pipeContents.set(key, bytes)
   return bytes
 }

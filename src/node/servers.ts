@@ -13,6 +13,7 @@ import {
   type WriteBudget,
 } from '../api/index.ts'
 import { BlobServer, blobRequestBytes, Methods } from '../blob-api/index.ts'
+import { loadSodium } from '../crypto/native/index.ts'
 import type { HostPort } from '../home/option-types.ts'
 import type { NodeConfig } from '../home/options.ts'
 import type { Log } from '../replica/ports.ts'
@@ -105,8 +106,13 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
 
 let builtPage: ReturnType<typeof readPage>
 
-/** Read once, because a node that root has started may be unable to read the program later. */
-export function explorerPage(): ReturnType<typeof readPage> {
+/** Reads now what a node would read from the program's files later, when it may no longer have the right to. */
+export function preloadFiles(): void {
+  loadSodium()
+  explorerPage()
+}
+
+function explorerPage(): ReturnType<typeof readPage> {
   builtPage ??= readPage(pageFolder())
   return builtPage
 }

@@ -25,7 +25,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { errorCode } from '../util/errors.ts'
 import { isIoError, ReadFailure } from './errors.ts'
-import { isAlias, reachable, withoutAliases } from './identity.ts'
+import { isRestricted, readAllowed } from './owner-reads.ts'
 
 /** A longer chain of symlinks is treated as a loop, as the operating system does. */
 const linksMax = 40
@@ -52,6 +52,7 @@ export function freeName(path: string): string {
 /** A file's content from an offset on; undefined if there is no such file. @throws ReadFailure */
 export async function readIfThere(path: string, offset = 0): Promise<Buffer | undefined> {
   try {
+    if (isRestricted(path)) return readAllowed(path).subarray(offset)
     const file = await open(path, 'r')
     return await readAll(file, offset).finally(() => file.close())
   } catch (error) {
@@ -70,14 +71,14 @@ async function readAll(file: FileHandle, offset: number): Promise<Buffer> {
 
 /** Resolves a symlink to its target, whether or not the target exists; other paths are returned unchanged. Operators
  *  use symlinks to put data on another disk, so only the target may be renamed or replaced. */
-export function behindLinks(path: string, stepsMax = linksMax): string {
+export function behindLinks(path: string): string {
   let current = path
-  for (let links = 0; links < stepsMax; links++) {
+  for (let links = 0; links < linksMax; links++) {
     const target = linkAt(current)
     if (target === undefined) return current
-    current = reachable(resolve(realFolderOf(current), target))
+    current = resolve(realFolderOf(current), target)
   }
-  return stepsMax < linksMax ? current : path
+  return path
 }
 
 /** A relative symlink resolves against the real directory, which may itself be reached through a symlink. */
@@ -86,13 +87,11 @@ function realFolderOf(path: string): string {
     return realpathSync(dirname(path))
   } catch (error) {
     if (isIoError(error)) throw error
-    return withoutAliases(dirname(path))
+    return dirname(path)
   }
 }
 
 function linkAt(path: string): string | undefined {
-  // An alias stands for a directory that its text may not reach.
-  if (isAlias(path)) return undefined
   try {
     return readlinkSync(path)
   } catch (error) {
@@ -169,17 +168,10 @@ export function replaceFileSync(
   syncDirectorySync(dirname(draft))
 }
 
-/** Like `realpathSync`, also for the owner of a home below /root, who cannot resolve the home's alias. */
-export function realPathOf(path: string): string {
-  return process.geteuid?.() === 0 || withoutAliases(path) === path
-    ? realpathSync(path)
-    : withoutAliases(path)
-}
-
 /** Whether a directory is the top of a mount, which cannot be renamed. */
 export function isMountPoint(path: string): boolean {
   if (!exists(path)) return false
-  const real = realPathOf(path)
+  const real = realpathSync(path)
   // Device numbers would miss a bind mount of the same disk.
   const table = '/proc/self/mountinfo'
   if (!exists(table)) return statSync(real).dev !== statSync(dirname(real)).dev

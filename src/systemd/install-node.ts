@@ -9,8 +9,7 @@ import { execLines, moveAdoptedVariables, program, unitWord } from './drop-ins.t
 import type { Installer } from './installer.ts'
 import { isHidden, serviceUser, units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
-import { withOwnerOf } from './owner-process.ts'
-import type { NodeHome } from './owner-tasks.ts'
+import { type NodeHome, withOwnerOf } from './owner-tasks.ts'
 import {
   chownCommand,
   createUser,

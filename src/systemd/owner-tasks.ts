@@ -1,4 +1,4 @@
-// Everything that the service reads or writes in a home. These run as the home's owner (owner-process.ts), because a
+// Everything that the service reads or writes in a home. These run as the home's owner (home/owner-process.ts), because a
 // compromised node can replace any of its files by a symlink. Their arguments and results cross a process boundary.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -20,9 +20,10 @@ import { beginRestore, endRestore } from '../home/backup/unfinished-restore.ts'
 import { accountsPathOf, loadConfig, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
+import { otherOwnerOf } from '../home/owner.ts'
+import { listeners, type RunTask as RunOwnTask, withTasks } from '../home/owner-process.ts'
 import { unappliedOptions } from '../home/running-settings.ts'
 import { readTextFile } from '../home/text.ts'
-import type { CopyProgress } from '../storage/index.ts'
 import { exists } from '../storage/whole-file.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
@@ -32,10 +33,14 @@ export interface NodeHome {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** The task's caller sets these. */
-export const listeners = {
-  onWarning: (_text: string): void => undefined,
-  onProgress: (_progress: CopyProgress): void => undefined,
+export type RunTask = RunOwnTask<typeof tasks>
+
+export function withOwnerOf<T>(
+  home: string,
+  work: (runTask: RunTask) => Promise<T>,
+  own: Partial<typeof listeners> = {},
+): Promise<T> {
+  return withTasks({ owner: otherOwnerOf(home), tasks, url: import.meta.url, ...own }, work)
 }
 
 const accountsFileOf = (node: NodeHome) => resolve(accountsPathOf(node.home, loadConfig(node)))

@@ -1,19 +1,20 @@
 // Restores a home and the server's settings from a snapshot in a restic repository. It starts nothing.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { lstatSync, readFileSync, symlinkSync } from 'node:fs'
+import { lstatSync, readFileSync, realpathSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { text as textOfStream } from 'node:stream/consumers'
-import { nextOwnerOf } from '../home/backup/owner.ts'
+import { nextOwnerOf, otherOwnerOf } from '../home/owner.ts'
+import { type RunTask, withOwnerOf } from './owner-tasks.ts'
+import { nodeVariablesIn } from '../home/owner-process.ts'
 import { type Restored, requireVacant } from '../home/backup/restore.ts'
 import { homePaths } from '../home/home-paths.ts'
 import type { CopyProgress } from '../storage/index.ts'
-import { exists, makeFolderSync, realPathOf, replaceFileSync } from '../storage/whole-file.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { Installer } from './installer.ts'
 import { isInside, layoutOf, serviceUser, units } from './layout.ts'
 import { namesIn, statsOf, textOf } from './optional-files.ts'
-import { nodeVariablesIn, otherOwnerOf, type RunTask, withOwnerOf } from './owner-process.ts'
 import { chownCommand, createUser, inputsOf, shareFiles, userOf } from './ownership.ts'
 import { type Password, Repository } from './restic.ts'
 import { indexedSourcesIn, type SettingFiles, sourcesIn } from './saved-settings.ts'
@@ -173,7 +174,11 @@ async function restoreDownload(
   if (contents.source?.owner.name === serviceUser)
     await createUser(installer, await userOf(system, serviceUser), home)
   const served = await servedHomeOf(system)
-  if (served !== undefined && exists(homePaths(served).genesis) && realPathOf(served) !== realPathOf(home)) {
+  if (
+    served !== undefined &&
+    exists(homePaths(served).genesis) &&
+    realpathSync(served) !== realpathSync(home)
+  ) {
     note(
       `${layout.settings} stays as it is, because this server's service runs ${served}. The new home gets its own accounts file.`,
     )

@@ -38,7 +38,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   proofs: /^(anchor|attach-sets|hashes|json|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
   replica: /^validator-sets\.ts$/,
-  storage: /^(pages\/page-reader|errors|identity|whole-file)\.ts$/,
+  storage: /^(pages\/page-reader|errors|owner-reads|whole-file)\.ts$/,
   systemd: /^environment-file\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */

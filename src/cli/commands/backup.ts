@@ -4,8 +4,8 @@ import { backUp } from '../../home/backup/backup.ts'
 import { checkpointIn } from '../../home/checkpoint.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
-import { inDirectory } from '../../home/root-directories.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
+import { prepareOutput } from '../drop-root.ts'
 import { UsageError } from '../errors.ts'
 import { formatBytes, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
@@ -41,6 +41,7 @@ async function run(directory: string, options: Options, { terminal }: Context): 
   const { home, keys: hasKeys } = options
   refuseAddress(directory)
   requireHome(home)
+  await prepareOutput(directory)
   const { time, database } = await backUp({
     home,
     directory,
@@ -50,9 +51,7 @@ async function run(directory: string, options: Options, { terminal }: Context): 
     onProgress: showCopyProgress(terminal),
     onWarning: terminal.note,
   })
-  const height =
-    database?.height ??
-    (await inDirectory(directory, async (path) => checkpointIn(homePaths(path))?.height ?? 0))
+  const height = database?.height ?? checkpointIn(homePaths(directory))?.height ?? 0
   if (options.json) {
     terminal.print(JSON.stringify({ home, directory, time, height, hasKeys, database: database ?? null }))
     return

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeAddress } from '../command.ts'
+import { prepareOutput } from '../drop-root.ts'
 import { UsageError } from '../errors.ts'
 import { requireHome } from '../home-folder.ts'
 import { makeDump } from './debug/debug-dump.ts'
@@ -32,6 +33,7 @@ async function dump(
   requireHome(home)
   const folder = output ?? `diseq-dump-${new Date().toISOString().replace(/[:.]/g, '-')}`
   if (existsSync(folder)) throw new UsageError(`${folder}: already exists; use another --output`)
+  await prepareOutput(folder)
   const { files, missing, heapFile } = await makeDump({
     home,
     folder,

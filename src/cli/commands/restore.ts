@@ -1,8 +1,10 @@
 // `diseq restore`: makes a home from a backup, ready to start.
 import type { Command } from 'commander'
-import { type Restored, restore } from '../../home/backup/restore.ts'
+import type { Restored } from '../../home/backup/restore.ts'
+import { restoreAnyHome } from '../../home/backup/root-restore.ts'
 import { isSignerHome, peerIdOfHome } from '../../home/keys.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
+import { restrictRootFor } from '../drop-root.ts'
 import { formatTime } from '../format.ts'
 import { showCopyProgress } from '../progress-line.ts'
 import { revivedAccess } from './access/revived.ts'
@@ -11,12 +13,16 @@ interface Options extends CommonOptions {
   readonly home: string
 }
 
-export function addRestoreCommand(program: Command, { terminal }: Context): void {
+export function addRestoreCommand(program: Command, context: Context): void {
+  const { terminal } = context
   newCommand(program, 'restore', 'restore a home from a backup, ready to start')
     .argument('<dir>', 'a directory that "diseq backup" wrote', folder)
     .addOption(homeOption())
-    .action(async (directory: string, { home, json }: Options) => {
-      const restored = await restore({ directory, home, onProgress: showCopyProgress(terminal) })
+    .action(async (directory: string, { home, json }: Options, command: Command) => {
+      const restored = await restoreAnyHome({ directory, home, onProgress: showCopyProgress(terminal) })
+      // The home may have got another owner.
+      context.afterCommand?.()
+      context.afterCommand = restrictRootFor(command, terminal)
       const { contents, isRecovering, hasNewKeys, kept } = restored
       const { time, database = null } = contents
       const { revived, lines } = await revivedAccess(home)

@@ -1,5 +1,5 @@
 // `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { rulesOf } from '../../codec/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
@@ -10,8 +10,7 @@ import {
   readStoredSets,
   StorageError,
 } from '../../storage/index.ts'
-import { asOwner, reachable } from '../../storage/identity.ts'
-import { exists, realPathOf, replaceFileSync } from '../../storage/whole-file.ts'
+import { exists, replaceFileSync } from '../../storage/whole-file.ts'
 import type { Genesis, Validator } from '../../types/index.ts'
 import { isFromEarlierRelease } from '../access-checks.ts'
 import { accountsOfHome } from '../accounts-file.ts'
@@ -22,7 +21,7 @@ import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { requireWholeKeySet } from '../key-rotation.ts'
 import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
-import { inDirectory } from '../root-directories.ts'
+import { ownerOf } from '../owner.ts'
 import { isThere, readFile } from '../text.ts'
 import { copyVerified, requireWholeDatabase } from './backup-database.ts'
 import {
@@ -37,7 +36,6 @@ import {
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
 import { keptRemedy, requireNoLostFiles, requireValidatorKeys } from './lost-files.ts'
-import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 import { refuseHalfRestored } from './unfinished-restore.ts'
 
@@ -54,20 +52,14 @@ interface BackupOptions {
 
 /** @throws HomeError, StorageError or the system error, leaving the directory's earlier backup in place. */
 export async function backUp(options: BackupOptions): Promise<Contents> {
-  requireOutsideStores(options.directory, options.home)
-  return inDirectory(options.directory, (directory) =>
-    writeBackup({ ...options, directory, home: reachable(options.home) }),
-  )
-}
-
-async function writeBackup(options: BackupOptions): Promise<Contents> {
   const { home, directory, settings, hasKeys } = options
+  requireOutsideStores(directory, home)
   // An operator repeats the revocations since this time after a restore, so it precedes every read.
   const time = Date.now()
   const genesis = readGenesisFile(homePaths(home).genesis)
   const origin = {
     genesis: genesis.hash,
-    ...(hasKeys && { source: { home: realPathOf(home), owner: ownerOf(home) } }),
+    ...(hasKeys && { source: { home: realpathSync(home), owner: ownerOf(home) } }),
   }
   refuseHalfRestored(home)
   await finishExchange(directory)
@@ -84,9 +76,7 @@ async function writeBackup(options: BackupOptions): Promise<Contents> {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
     const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
     // Before the database, so that it names no block that the copy lacks.
-    const blockAges = hasDatabase
-      ? await asOwner(homePaths(home).blockAges, (path) => new Bookmark(path).read())
-      : []
+    const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
     const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
     requireNoLostBlocks(directory, database)
     if (!hasDatabase)

@@ -11,7 +11,7 @@ import { exists } from '../../storage/whole-file.ts'
 import { isJson } from '../../util/json.ts'
 import { HomeError } from '../home-error.ts'
 import { retiredHomes } from '../key-rotation.ts'
-import type { Owner } from './owner.ts'
+import type { Owner } from '../owner.ts'
 
 export const backupType = 'diseq/1/backup'
 export const contentsName = 'backup.json'

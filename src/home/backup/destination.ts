@@ -4,14 +4,7 @@ import { mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'nod
 import { join, resolve, sep } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { lockRecord, removeTree } from '../../storage/index.ts'
-import { reachable } from '../../storage/identity.ts'
-import {
-  exists,
-  makeFolderSync,
-  realPathOf,
-  replaceFileSync,
-  syncDirectory,
-} from '../../storage/whole-file.ts'
+import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
 import { errorCode } from '../../util/errors.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
@@ -39,7 +32,7 @@ export function requireReplaceable(
   const refusal = (reason: string) =>
     new HomeError('exists', `${directory}: ${reason}; choose another directory`)
   if (!exists(directory)) return
-  if (realPathOf(directory) === realPathOf(home)) throw refusal('it is the home itself')
+  if (realpathSync(directory) === realpathSync(home)) throw refusal('it is the home itself')
   const names = readdirSync(directory).filter((name) => name !== 'lost+found')
   const last = contentsIn(directory)
   if (last === undefined) {
@@ -49,8 +42,7 @@ export function requireReplaceable(
   if (last.genesis !== next.genesis) throw refusal('it holds a backup of another chain')
   // The operator may have moved the home to another disk since, and left a symlink.
   const lastHome =
-    last.source &&
-    (exists(reachable(last.source.home)) ? realPathOf(reachable(last.source.home)) : last.source.home)
+    last.source && (exists(last.source.home) ? realpathSync(last.source.home) : last.source.home)
   if (lastHome === next.source?.home) return
   throw refusal(
     last.source

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { isDamage, type KnownPeer, PeerFile } from '../../storage/index.ts'
 import { exists, replaceFileSync } from '../../storage/whole-file.ts'
 import { configFileText } from '../config-file.ts'
-import { asOwner, isRestricted } from '../../storage/identity.ts'
 import { homePaths } from '../home-paths.ts'
 import { peerIdOfHome } from '../keys.ts'
 import { type NodeConfig, optionKeys, optionOf } from '../options.ts'
@@ -39,8 +38,7 @@ export async function writePublicFiles(home: string, config: NodeConfig, directo
 
 /** Peers are only hints, so a damaged list counts as empty. */
 export async function peersIn(directory: string): Promise<KnownPeer[]> {
-  const load = (path: string) => new PeerFile(homePaths(path).peers).load()
-  const loading = isRestricted(directory) ? asOwner(directory, load) : load(directory)
+  const loading = new PeerFile(homePaths(directory).peers).load()
   return (await loading.catch((error: unknown) => (isDamage(error) ? [] : Promise.reject(error)))) ?? []
 }
 

@@ -25,8 +25,8 @@ import {
 import { syncDirectory } from '../../storage/whole-file.ts'
 import type { Genesis } from '../../types/index.ts'
 import { errorMessage } from '../../util/errors.ts'
+import { give, type Owner } from '../owner.ts'
 import { type Contents, contentsIn, incomplete, listName } from './contents.ts'
-import { give, type Owner } from './owner.ts'
 
 export interface Restoring {
   readonly directory: string
@@ -35,6 +35,8 @@ export interface Restoring {
   readonly accountsFile?: string | undefined
   /** The peers that the service's restored variables admit. */
   readonly listedPeers?: readonly string[]
+  /** Whether root will write an accounts file in /etc/diseq, so that the home needs no copy. */
+  readonly leavesSharedAccounts?: boolean
   readonly contents: Contents
   readonly genesis: Genesis
   readonly owner: Owner | undefined
@@ -76,8 +78,7 @@ export async function restoreDatabase(restoring: Restoring, to: string): Promise
     const number = await prepareRestored(to, { genesis, height, isOwn: contents.source !== undefined })
     if (owner !== undefined) for (const name of filesOfCopy(to)) give(join(to, name), owner)
     for (const folder of databaseFolders.toReversed()) {
-      // The dot makes an alias lead to its directory.
-      give(`${join(to, folder)}/.`, owner)
+      give(join(to, folder), owner)
       await syncDirectory(join(to, folder))
     }
     return number
@@ -92,7 +93,7 @@ function mayLink({ uid, mode, nlink }: Stats, owner: Owner | undefined): boolean
   return (mode & 0o600) === 0o600 && (isOwned || (owner !== undefined && nlink === 1))
 }
 
-async function* listedFiles(
+export async function* listedFiles(
   directory: string,
 ): AsyncGenerator<{ name: string; path: string; stats: Stats }, void> {
   const input = createReadStream(join(directory, listName))

@@ -2,18 +2,21 @@
 //
 // A restored key has no trusted signing record, so it always begins with a recovery. An interrupted restore can be
 // repeated: the home is marked until the last step, which renames the database into place.
-import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import {
+  accessSync,
+  constants,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  statSync,
+} from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import type { AccountsFile } from '../../accounts/index.ts'
 import { publicKeyOf } from '../../crypto/native/index.ts'
-import {
-  asOwner,
-  currentRestriction,
-  reachable,
-  withoutAliases,
-  withRightsFor,
-} from '../../storage/identity.ts'
-import { Bookmark, eachName, lockRecord, PeerFile } from '../../storage/index.ts'
+import { Bookmark, eachName, lockRecord, PeerFile, removeTree } from '../../storage/index.ts'
 import {
   exists,
   isMountPoint,
@@ -24,6 +27,7 @@ import {
 } from '../../storage/whole-file.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
+import { quietly } from '../../util/quietly.ts'
 import { isFromEarlierRelease, listedPeersOf, markUpgraded } from '../access-checks.ts'
 import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
@@ -35,8 +39,7 @@ import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { retiredHomes } from '../key-rotation.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
-import { asUser, isInSettingsDirectory, quietly } from '../root-access.ts'
-import { inDirectory, StagingDirectory } from '../root-directories.ts'
+import { give, isSharedAccountsFile, isSharedAccountsName, nextOwnerOf, type Owner } from '../owner.ts'
 import { openRecord, startRecovery } from '../signing-file.ts'
 import { readFile, readTextFile } from '../text.ts'
 import {
@@ -51,7 +54,6 @@ import {
   verifiedContents,
 } from './contents.ts'
 import { finishExchange } from './destination.ts'
-import { give, nextOwnerOf, type Owner } from './owner.ts'
 import { peersIn } from './public-files.ts'
 import { type Restoring, requireAllFiles, restoreDatabase } from './restore-database.ts'
 import { beginRestore, endRestore } from './unfinished-restore.ts'
@@ -71,23 +73,22 @@ export interface Restored {
   readonly missingAccountsFile: string | undefined
 }
 
-type Options = Pick<Restoring, 'directory' | 'home' | 'accountsFile' | 'listedPeers' | 'onProgress'>
+export type Options = Omit<Restoring, 'contents' | 'genesis' | 'owner'>
 
-/** @throws HomeError, StorageError or the system error. */
+/** Root may call it only for a home and a backup in which no other user can interfere (root-restore.ts).
+ *  @throws HomeError, StorageError or the system error. */
 export async function restore(options: Options): Promise<Restored> {
   if (!exists(options.directory)) throw new HomeError('missing', `${options.directory}: no such directory`)
-  const restored = await inDirectory(options.directory, (directory) =>
-    restoreFrom({ ...options, directory, home: reachable(options.home) }),
-  )
-  // Only root can remove it, and the home is complete either way.
-  await removeDownload(options).catch(() => undefined)
+  const restored = await restoreFrom(options)
+  // It may be root's, and the home is complete either way.
+  quietly(() => removeDownload(options))
   return restored
 }
 
-/** A killed `diseq service restore` leaves its download. It stays if it holds this backup. */
-async function removeDownload({ directory, home }: Options): Promise<void> {
-  const download = new StagingDirectory(home, '.download')
-  if (!`${realpathSync(directory)}/`.startsWith(`${realpathSync(download.path)}/`)) await download.remove()
+/** A killed restore may leave its download. It stays if it holds this backup. */
+function removeDownload({ directory, home }: Options): void {
+  const download = `${homePaths(home).database}.download`
+  if (!`${realpathSync(directory)}/`.startsWith(`${realpathSync(download)}/`)) removeTree(download)
 }
 
 async function restoreFrom(options: Options): Promise<Restored> {
@@ -107,46 +108,53 @@ async function restoreFrom(options: Options): Promise<Restored> {
 
   if (!exists(home)) makeFolderSync(dirname(resolve(home)))
   makeFolderSync(home, 0o700)
-  if (currentRestriction() !== undefined) giveHome(restoring)
-  const unlock = await asOwner(home, (own) => lockRecord(homePaths(own).signingRecord)).catch(
-    (error: unknown) => {
-      if (errorCode(error) !== 'home-locked') throw error
-      throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
-    },
-  )
-  const staging = new StagingDirectory(home, '.restoring')
+  const unlock = await lockHome(home)
+  const { database } = homePaths(home)
+  // It is on the same disk, so a rename can make it the database.
+  const staging = `${database}.restoring`
   let unmark: (() => Promise<void>) | undefined
   try {
     if (!isUpdate) unmark = beginRestore(home)
     // A restore that was killed may have left a key in a temporary file.
-    for (const name of fileNames) withRightsFor(join(home, name), removeDraftsOf)
-    const databaseNumber =
-      contents.database === undefined ? 0 : await staging.fill((path) => restoreDatabase(restoring, path))
-    if (votingKey !== undefined) await asOwner(home, () => recover(restoring, votingKey, databaseNumber))
+    for (const name of fileNames) removeDraftsOf(join(home, name))
+    removeTree(staging)
+    const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, staging)
+    if (votingKey !== undefined) await recover(restoring, votingKey, databaseNumber)
     // A failure from here on leaves the home half-restored.
     unmark = undefined
     await updateContacts(restoring)
-    if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
-    if (!needsUpgrade) withRightsFor(home, markUpgraded)
+    if (contents.database !== undefined) await restoreBlockAges(restoring)
+    if (!needsUpgrade) markUpgraded(home)
     if (!isUpdate) holdAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)
-    if (hasNewKeys) withRightsFor(home, (own) => writeKeys(own, randomKeys()))
+    if (hasNewKeys) writeKeys(home, randomKeys())
     const missingAccountsFile =
       'accounts.yaml' in contents.files ? accountsTarget(restoring).wanted : undefined
     giveHome(restoring)
-    if (contents.database !== undefined) await syncDirectory(staging.renameToDatabase())
+    if (contents.database !== undefined) {
+      renameSync(staging, database)
+      await syncDirectory(dirname(database))
+    }
     await endRestore(home)
     const isRecovering = votingKey !== undefined
     return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
-    await staging.remove()
+    removeTree(staging)
     await unmark?.()
     giveHome(restoring)
     throw error
   } finally {
     await unlock()
   }
+}
+
+/** @returns the function that releases the lock. @throws HomeError */
+export function lockHome(home: string): Promise<() => Promise<void>> {
+  return lockRecord(homePaths(home).signingRecord).catch((error: unknown) => {
+    if (errorCode(error) !== 'home-locked') throw error
+    throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
+  })
 }
 
 function hasChain(home: string): boolean {
@@ -242,9 +250,7 @@ function holdAccess(restoring: Restoring): void {
   const accounts = revivesAccounts ? accountsIn(directory) : undefined
   const held = heldAccessOf(accounts, [...listedPeersOf(config), ...listedPeers])
   if (accounts === undefined && Object.keys(held).length === 0) return
-  withRightsFor(to.heldAccess, (own) =>
-    replaceFileSync(own, heldAccessText({ ...readHeldAccess(own), ...held })),
-  )
+  replaceFileSync(to.heldAccess, heldAccessText({ ...readHeldAccess(to.heldAccess), ...held }))
 }
 
 /** The node refuses an ambiguous value when it starts, and names its line in the restored file. */
@@ -256,57 +262,55 @@ function accountsIn(backup: string): AccountsFile {
 /** @returns the files that were kept although the backup's differ. */
 async function restoreFiles(restoring: Restoring): Promise<string[]> {
   const { directory, home, accountsFile, contents, owner } = restoring
-  const from = homePaths(directory)
   const kept: string[] = []
   const retired = retiredKeyNames(directory).filter((name) => name in contents.files)
   const names = [...fileNames.filter((name) => name !== listName && name in contents.files), ...retired]
   const saved = new Map(names.map((name) => [name, readFile(join(directory, name))]))
   if (contents.denials !== undefined) saved.set('denials.json', Buffer.from(contents.denials))
-  const put = (name: string, path: string, mode: number): void => {
+  const add = (name: string, path = join(home, name), mode = 0o600): void => {
     const bytes = saved.get(name)
     if (bytes === undefined) return
     if (!exists(path)) replaceFileSync(path, bytes, { mode })
-    else if (!bytes.equals(readFileSync(path))) kept.push(withoutAliases(path))
+    else if (!bytes.equals(readFileSync(path))) kept.push(path)
   }
-  const add = (name: string, path = join(home, name)) => withRightsFor(path, (own) => put(name, own, 0o600))
   for (const name of ['denials.json', ...settingNames]) add(name)
   // `diseq accounts` does not see the service's variables, and must edit the file that the node will read.
-  if (accountsFile) withRightsFor(home, (own) => keepGuards(own, accountsFile, { isReplacing: true }))
+  if (accountsFile) keepGuards(home, accountsFile, { isReplacing: true })
   if ('accounts.yaml' in contents.files) {
     accountsIn(directory)
-    const path = accountsTarget(restoring).path
-    const isMissing = !exists(path)
-    if (path.startsWith(resolve(home) + sep)) {
-      withRightsFor(dirname(path), makeFolderSync)
-      add('accounts.yaml', path)
-      withRightsFor(path, (own) => isMissing && give(own, owner))
-    } else if (owner === undefined || isInSettingsDirectory(path)) {
+    const { path } = accountsTarget(restoring)
+    if (path !== undefined) {
+      const [isMissing, isInHome] = [!exists(path), path.startsWith(resolve(home) + sep)]
       makeFolderSync(dirname(path))
-      // The node's user chose this path, so it gets only the right to read.
-      put('accounts.yaml', path, 0o640)
-      if (isMissing) give(path, owner && { ...owner, uid: 0 })
-    } else if (isMissing) asUser(owner, () => put('accounts.yaml', path, 0o640))
-    else if (!quietly(() => readFile(path).equals(readFile(from.accounts)))) kept.push(withoutAliases(path))
+      add('accounts.yaml', path, isInHome ? 0o600 : 0o640)
+      // The node's user chose the path, so outside the home it gets only the right to read.
+      if (isMissing) give(path, isInHome ? owner : owner && { ...owner, uid: 0 })
+    }
   }
   for (const name of [...chainNames, 'checkpoint.json']) add(name)
   for (const name of [...retired, ...keyNames]) {
-    withRightsFor(dirname(join(home, name)), (own) => mkdirSync(own, { recursive: true, mode: 0o700 }))
+    mkdirSync(dirname(join(home, name)), { recursive: true, mode: 0o700 })
     add(name)
   }
   return kept
 }
 
 /** Where a restore puts the accounts. The node's user can name any path in config.yaml, such as a script that root runs
- *  at login, so root creates the file only in the home, in /etc/diseq or in a directory of that user. In
- *  /etc/diseq it must be named like an accounts file, because root's backup job loads the environment files there.
+ *  at login, so root creates the file for that user only in the home or in /etc/diseq.
  *  @returns also the path that the settings name, if that is another. */
-function accountsTarget({ home, accountsFile, owner }: Restoring): { path: string; wanted?: string } {
+function accountsTarget(restoring: Restoring): { path?: string; wanted?: string } {
+  const { directory, home, accountsFile, leavesSharedAccounts } = restoring
   const path = resolve(accountsPathOf(home, accountsFile ? { accountsFile } : loadConfig({ home, env: {} })))
-  if (owner === undefined || exists(path) || path.startsWith(resolve(home) + sep)) return { path }
-  const isOwners = asUser(owner, () => quietly(() => statSync(dirname(path))))?.uid === owner.uid
-  return isOwners || (isInSettingsDirectory(path) && /\.(ya?ml|json)$/.test(path))
-    ? { path }
-    : { path: resolve(homePaths(home).accounts), wanted: path }
+  const allows = (each: string, right: number) => quietly(() => accessSync(each, right) ?? true) === true
+  if (path.startsWith(resolve(home) + sep) || allows(path, constants.R_OK)) return { path }
+  const canCreate = (each: string): boolean =>
+    allows(dirname(each), constants.F_OK) ? allows(dirname(each), constants.W_OK) : canCreate(dirname(each))
+  // Whoever owns the backup may have changed its config.yaml, too.
+  const user = restoring.owner ?? statSync(directory)
+  const isForUser = process.geteuid?.() === 0 && user.uid !== 0
+  if (isForUser ? isSharedAccountsFile(path, user) : !allows(path, constants.F_OK) && canCreate(path)) return { path }
+  if (leavesSharedAccounts && isSharedAccountsName(path)) return { wanted: path }
+  return { path: resolve(homePaths(home).accounts), wanted: path }
 }
 
 /** Without a record, a node would take its blocks' ages from their times, which a wrong clock may have written. So the
@@ -327,19 +331,19 @@ async function updateContacts({ directory, home, contents }: Restoring): Promise
   const present = checkpointIn({ ...to, genesis: from.genesis })
   const isNewer = (checkpointIn(from)?.height ?? 0) > (present?.height ?? 0)
   // With a database, the home's checkpoint stays, so that the node verifies the database against it.
-  if (isNewer && contents.database === undefined)
-    withRightsFor(to.checkpoint, (own) => replaceFileSync(own, readFile(from.checkpoint)))
+  if (isNewer && contents.database === undefined) replaceFileSync(to.checkpoint, readFile(from.checkpoint))
   const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)
   const merged = [...peers].map(([peerId, known]) => ({
     peerId,
     addresses: [...new Set(known.flatMap(({ addresses }) => addresses))],
   }))
-  await asOwner(to.peers, (own) => new PeerFile(own).save(merged))
+  await new PeerFile(to.peers).save(merged)
 }
 
 /** Gives the owner those of the home's files that belong to root. The directory comes last, because its owner can then
- *  redirect the paths below it. In a home that is the owner's already, only the entries of the directory are safe. */
-function giveHome({ home, owner }: Restoring): void {
+ *  redirect the paths below it. */
+export function giveHome({ home, owner }: Pick<Restoring, 'home' | 'owner'>): void {
+  if (owner === undefined) return
   const { signingRecord } = homePaths(home)
   const lock = `${signingRecord}.lock`
   const retired = retiredHomes(home).flatMap((each) =>
@@ -349,11 +353,8 @@ function giveHome({ home, owner }: Restoring): void {
     ...retired,
     ...[...fileNames, 'keys/retired', 'keys', 'upgraded', 'held-access.json'].map((name) => join(home, name)),
   ]
-  const paths =
-    currentRestriction() === undefined
-      ? [...own, signingRecord, ...readdirSync(lock).map((name) => join(lock, name)), lock, `${home}/.`]
-      : fileNames.filter((name) => !keyNames.includes(name)).map((name) => join(home, name))
-  for (const path of paths) {
+  const lockFiles = exists(lock) ? readdirSync(lock).map((name) => join(lock, name)) : []
+  for (const path of [...own, signingRecord, ...lockFiles, lock, `${home}/.`]) {
     const stats = lstatSync(path, { throwIfNoEntry: false })
     if (stats?.uid === 0 && (stats.isDirectory() || stats.nlink === 1)) give(path, owner)
   }

@@ -5,7 +5,6 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isIoError } from '../../storage/errors.ts'
-import { asOwner, withRightsFor } from '../../storage/identity.ts'
 import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
@@ -35,7 +34,7 @@ export function refuseHalfRestored(home: string): void {
 export function beginRestore(home: string): () => Promise<void> {
   const { restoring } = homePaths(home)
   if (exists(restoring)) return async () => {}
-  withRightsFor(restoring, (own) => replaceFileSync(own, ''))
+  replaceFileSync(restoring, '')
   return () => endRestore(home)
 }
 
@@ -43,8 +42,6 @@ export function beginRestore(home: string): () => Promise<void> {
 export async function endRestore(home: string): Promise<void> {
   const { restoring } = homePaths(home)
   if (!exists(restoring)) return
-  await asOwner(restoring, (own) => {
-    rmSync(own, { force: true })
-    return syncDirectory(dirname(own))
-  })
+  rmSync(restoring, { force: true })
+  await syncDirectory(dirname(restoring))
 }

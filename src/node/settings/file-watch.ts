@@ -2,8 +2,7 @@
 import { readFileSync, realpathSync, type Stats, statSync } from 'node:fs'
 import type { WarningView } from '../../api/index.ts'
 import { HomeError } from '../../home/home-error.ts'
-import { quietly } from '../../home/root-access.ts'
-import { withRightsFor } from '../../storage/identity.ts'
+import { quietly } from '../../util/quietly.ts'
 
 /** A file is read once it has not changed for this long, so that a half-written one is not applied. */
 const pollMs = 200
@@ -103,10 +102,5 @@ function stampOf(path: string): string {
 }
 
 function statsOf(path: string): Stats | undefined {
-  try {
-    // Root's rights are the last resort, because they apply to every thread for that moment.
-    return quietly(() => statSync(path)) ?? withRightsFor(path, (own) => statSync(own))
-  } catch {
-    return undefined
-  }
+  return quietly(() => statSync(path))
 }

@@ -3,7 +3,6 @@
 import { connect } from 'node:net'
 import { decodingLimits } from '../../codec/index.ts'
 import { HomeError } from '../../home/home.ts'
-import { reachable } from '../../storage/identity.ts'
 import type { SignerAddress } from '../../home/signer-address.ts'
 import { SharedSigning, type ValidatorSets } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
@@ -38,7 +37,7 @@ export async function reachSigner(options: {
   const signer = new SignerClient({
     connect: () =>
       'path' in address
-        ? connect(reachable(address.path))
+        ? connect(address.path)
         : connectTls({ ...address, signerKey: address.key, identity }),
     host: 'host' in address ? address.host : undefined,
     genesisHash: genesis.hash,

@@ -21,7 +21,6 @@ import { formatSignerAddress, socketPathBytesMax } from '../../home/signer-addre
 import type { Log } from '../../replica/ports.ts'
 import { SignerServer, serveTls, createTlsIdentity } from '../../signer/index.ts'
 import { giveBack, lockRecord, NodeRecordFile, type RecordFile, SigningRecord } from '../../storage/index.ts'
-import { reachable } from '../../storage/identity.ts'
 import { exists } from '../../storage/whole-file.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
 import { toError } from '../../util/errors.ts'
@@ -176,12 +175,12 @@ async function assertFree(path: string, home: string): Promise<void> {
   const problem =
     sizeBytes > socketPathBytesMax
       ? `a socket path is limited to ${socketPathBytesMax} bytes, but this one has ${sizeBytes}`
-      : exists(dirname(reachable(path)))
+      : exists(dirname(path))
         ? undefined
         : 'the directory does not exist'
   if (problem !== undefined)
     throw new HomeError('wrong-config', `${path}: ${problem}; choose another --socket`)
-  const there = lstatSync(reachable(path), { throwIfNoEntry: false })
+  const there = lstatSync(path, { throwIfNoEntry: false })
   if (there !== undefined && !there.isSocket())
     throw new HomeError(
       'wrong-config',
@@ -193,11 +192,11 @@ async function assertFree(path: string, home: string): Promise<void> {
 
 /** Listens on a socket accessible only to this user, replacing any stale socket left by a killed signer. */
 async function listenLocally(path: string): Promise<Server> {
-  rmSync(reachable(path), { force: true })
+  rmSync(path, { force: true })
   const server = createServer()
   const mask = process.umask(0o177)
   try {
-    await listening(server, { path: reachable(path) })
+    await listening(server, { path: path })
   } catch (error) {
     throw Object.assign(
       new HomeError('wrong-config', `${path}: ${(error as Error).message}; choose another --socket`),
@@ -213,7 +212,7 @@ async function listenLocally(path: string): Promise<Server> {
 
 function isAnswered(path: string): Promise<boolean> {
   return new Promise((resolve) => {
-    const probe = connect(reachable(path))
+    const probe = connect(path)
     const end = (isThere: boolean) => {
       probe.destroy()
       resolve(isThere)

@@ -12,7 +12,7 @@ import {
   type Stats,
   writeFileSync,
 } from 'node:fs'
-import { isRestricted } from '../identity.ts'
+import { isRestricted } from '../owner-reads.ts'
 import type { Room } from './room.ts'
 
 let buffer: Buffer | undefined
@@ -34,7 +34,8 @@ export function shareFile(
       if (!isSame(lstatSync(path, { throwIfNoEntry: false }), source)) continue
       linkSync(path, target)
       // The home's owner may have redirected the path to another user's file since it was opened.
-      if (!isRestricted(path) || lstatSync(target).uid === source.uid) return
+      const linked = lstatSync(target)
+      if (!isRestricted(path) || (linked.isFile() && linked.uid === source.uid)) return
       rmSync(target)
     } catch {
       // Another file system, or one without hard links. The copy reports any other cause.

@@ -1,13 +1,13 @@
 // Finds out which of LevelDB's files make up a database, from outside the process that may be writing it. Nothing is
 // locked or changed. An open descriptor keeps a file readable after the node has deleted it.
-import { closeSync, constants, fstatSync, readFileSync, readSync, statSync } from 'node:fs'
+import { closeSync, constants, fstatSync, readSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorCode } from '../../util/errors.ts'
 import { atOnce } from '../../util/steps.ts'
 import { StorageError } from '../errors.ts'
-import { openWithRights, withRightsFor } from '../identity.ts'
 import { pathOf } from '../leveldb/inspection.ts'
 import { blockBytes, Manifest, parseLog, type TableSelection } from '../leveldb/log.ts'
+import { openToRead, readAllowed } from '../owner-reads.ts'
 import { eachName } from './large-folders.ts'
 
 /** Bytes of the manifest that are read at a time, unless a record is longer. */
@@ -31,7 +31,7 @@ export function tooBusy(directory: string): StorageError {
 
 /** Follows no symlink, because root may be copying a database in which another user can plant one. */
 export function openToCopy(path: string): number {
-  return openWithRights(path, constants.O_RDONLY | constants.O_NOFOLLOW)
+  return openToRead(path, constants.O_NOFOLLOW)
 }
 
 export function readAt(descriptor: number, start = 0, end = fstatSync(descriptor).size): Buffer {
@@ -125,7 +125,7 @@ export class LiveFiles {
 
   #currentManifest(): { readonly name: string; readonly id: string } {
     const path = join(this.#directory, 'CURRENT')
-    const name = /^(MANIFEST-\d+)\n$/.exec(withRightsFor(path, (own) => readFileSync(own, 'utf8')))?.[1]
+    const name = /^(MANIFEST-\d+)\n$/.exec(readAllowed(path).toString())?.[1]
     if (name === undefined) throw damaged(path, 'it is corrupted')
     // The names repeat after a rebuild or a state sync.
     return { name, id: `${statSync(this.#directory).ino} ${name}` }

@@ -536,12 +536,12 @@ describe('diseq restore', () => {
   it('gives every file to the former owner of the home', async (t) => {
     const { home, restored, save, restoring } = await aHome(t)
     writeKeys(join(home, 'keys/retired', `before-${'0'.repeat(16)}`), randomKeys())
-    if (process.geteuid?.() === 0) chownSync(home, 54_321, 54_321)
+    chmodSync(dirname(home), 0o755)
+    if (process.geteuid?.() === 0) execFileSync('chown', ['-R', '54321:54321', home])
     await save('--database')
     await succeeds(...restoring)
     for (const name of ['', ...readdirSync(restored, { recursive: true, encoding: 'utf8' })])
       assert.equal(statSync(join(restored, name)).uid, statSync(home).uid, name)
-    assert.equal(statSync(join(home, aTableIn(home))).uid, process.geteuid?.())
   })
 
   it('refuses a mount point as the database before it copies, and names the remedy', async (t) => {

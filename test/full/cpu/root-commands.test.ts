@@ -18,17 +18,14 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
-import { backUp } from '../../../src/home/backup/backup.ts'
-import { restore } from '../../../src/home/backup/restore.ts'
-import { loadSettings } from '../../../src/home/config.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { canRedirect, restrictRoot } from '../../../src/home/root-access.ts'
+import { canExchange, restrictRoot } from '../../../src/home/owner.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
-import { withRightsFor } from '../../../src/storage/identity.ts'
-import { refuses, succeeds } from '../../support/backups.ts'
+import { readFile } from '../../../src/home/text.ts'
+import { hashesIn } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { diseq } from '../../support/operators.ts'
+import { root } from '../../support/manual/steps.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const skip = process.geteuid?.() !== 0 && 'needs root'
@@ -37,15 +34,40 @@ const secret = 'hush-hush\n'
 /** Commands ask for the home's node, and must not find another one on the default port. */
 const baseHttpPort = await freePorts(2)
 
-function aHome(t: TestContext, isReachable: boolean) {
+/** A command drops root for good, so it needs a process of its own. */
+async function diseq(args: readonly string[], { env = {}, cwd = '/' } = {}) {
+  const options = { cwd, env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' } as const
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], options)
+  return { code: status, out: stdout, err: stderr }
+}
+
+async function succeeds(...args: string[]): Promise<string> {
+  const { code, out, err } = await diseq(args)
+  assert.equal(code, 0, out + err)
+  return out + err
+}
+
+async function refuses(reason: RegExp, ...args: string[]): Promise<void> {
+  const { code, out, err } = await diseq(args)
+  assert.notEqual(code, 0, out + err)
+  assert.match(err, reason)
+  assert.doesNotMatch(out + err, /hush/)
+}
+
+function assertAllBelongTo(owner: number, directory: string): void {
+  for (const name of ['', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })])
+    assert.equal(statSync(join(directory, name)).uid, owner, name)
+}
+
+function aHome(t: TestContext) {
   const folder = tempDir(t)
   makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 2, baseHttpPort }, Date.now())
   const [home, ofRoot] = [join(folder, 'net/node0'), join(folder, 'root')]
   execFileSync('chown', ['-R', `${uid}:${uid}`, home])
-  for (const path of [folder, dirname(home)]) chmodSync(path, isReachable ? 0o755 : 0o700)
+  for (const path of [folder, dirname(home)]) chmodSync(path, 0o755)
   mkdirSync(ofRoot, { mode: 0o700 })
   const secretFile = join(ofRoot, 'secret')
-  writeFileSync(secretFile, secret)
+  writeFileSync(secretFile, secret, { mode: 0o600 })
   const plant = (name: string, target = secretFile) => {
     rmSync(join(home, name), { force: true })
     symlinkSync(target, join(home, name))
@@ -69,172 +91,187 @@ async function aBackup(folder: string, home: string): Promise<string> {
   return join(folder, 'copy')
 }
 
-function once(action: () => void): () => void {
-  let isDone = false
-  return () => {
-    if (!isDone) action()
-    isDone = true
+test('no symlink in a home leads root to its own files', { skip }, async (t) => {
+  const cases = [
+    ['signing-record', ['signing', 'resume']],
+    ['genesis.json', ['check']],
+    ['config.yaml', ['access']],
+    ['config.yaml', ['status']],
+    ['accounts.yaml', ['accounts', 'add', 'app']],
+    ['peers.json', ['backup', 'copy']],
+    ['peers.json', ['backup', 'copy', '--no-keys']],
+    ['node.log', ['debug', 'dump']],
+    ['signing-record', ['signer']],
+    ['config.yaml', ['start']],
+  ] as const
+  for (const [name, command] of cases) {
+    const { home, ofRoot, secretFile, plant } = aHome(t)
+    plant(name)
+    const { code, out, err } = await diseq([...command, '--home', home], { cwd: ofRoot })
+    assert.notEqual(code, 0, name)
+    assert.match(err, /permission denied/, name)
+    assert.doesNotMatch(out + err, /hush/, name)
+    assert.equal(readFileSync(secretFile, 'utf8'), secret, name)
   }
-}
+})
 
-for (const isReachable of [true, false]) {
-  const where = isReachable ? 'that its owner can reach' : "below a directory of root's"
+test("a symlink does not lead root's backup to another user's database", { skip }, async (t) => {
+  const { home, ofRoot, plant } = aHome(t)
+  await addChain(home)
+  renameSync(join(home, 'database'), join(ofRoot, 'database'))
+  execFileSync('chown', ['-R', '0:0', ofRoot])
+  plant('database', join(ofRoot, 'database'))
+  await refuses(/permission denied/, 'backup', join(ofRoot, 'copy'), '--database', '--home', home)
+})
 
-  test(`in a home ${where}, no symlink leads root to its own files`, { skip }, async (t) => {
-    const cases = [
-      ['signing-record', ['signing', 'resume']],
-      ['genesis.json', ['check']],
-      ['config.yaml', ['access']],
-      ['accounts.yaml', ['accounts', 'add', 'app']],
-      ['peers.json', ['backup']],
-      ['signing-record', ['signer']],
-      ['config.yaml', ['start']],
-    ] as const
-    for (const [name, command] of cases) {
-      const { home, ofRoot, secretFile, plant } = aHome(t, isReachable)
-      plant(name)
-      const copy = command[0] === 'backup' ? [join(ofRoot, 'copy')] : []
-      const { code, out, err } = await diseq([...command, ...copy, '--home', home])
-      assert.notEqual(code, 0, name)
-      assert.match(err, /permission denied/, name)
-      assert.doesNotMatch(out + err, /hush/, name)
-      assert.equal(readFileSync(secretFile, 'utf8'), secret, name)
-      assert.equal(process.geteuid?.(), 0)
-    }
-  })
+test("config.yaml cannot name a file of root's", { skip }, async (t) => {
+  const { folder, home, ofRoot, secretFile } = aHome(t)
+  const name = (path: string) => writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
+  name(secretFile)
+  await refuses(/permission denied/, 'backup', join(ofRoot, 'copy'), '--home', home)
+  name(join(ofRoot, 'new'))
+  await refuses(/permission denied/, 'accounts', 'add', 'app', '--home', home)
+  assert.equal(existsSync(join(ofRoot, 'new')), false)
 
-  test(`in a home ${where}, config.yaml cannot name a file of root's`, { skip }, async (t) => {
-    const { home, ofRoot, secretFile } = aHome(t, isReachable)
-    writeFileSync(join(home, 'config.yaml'), `accountsFile: ${secretFile}\n`)
-    await refuses(/permission denied/, 'backup', join(ofRoot, 'copy'), '--home', home)
-    writeFileSync(join(home, 'config.yaml'), `accountsFile: ${join(ofRoot, 'new')}\n`)
-    await refuses(/permission denied/, 'accounts', 'add', 'app', '--home', home)
-    assert.equal(existsSync(join(ofRoot, 'new')), false)
-  })
+  // Root edits a file that the owner can only read if the command line names it too.
+  const shared = join(folder, 'shared.yaml')
+  await succeeds('accounts', 'add', 'first', '--accounts-file', shared)
+  name(shared)
+  await refuses(/permission denied/, 'accounts', 'add', 'app', '--home', home)
+  await succeeds('accounts', 'add', 'app', '--home', home, '--accounts-file', shared)
+  assert.match(readFileSync(shared, 'utf8'), /app:/)
+  assert.equal(statSync(shared).uid, 0)
+  assertAllBelongTo(uid, home)
+})
 
-  test(`in a home ${where}, root still uses the files that it names`, { skip }, async (t) => {
-    const { folder, home, ofRoot } = aHome(t, isReachable)
-    await succeeds('accounts', 'add', 'app', '--home', home)
-    assert.equal(statSync(join(home, 'accounts.yaml')).uid, uid)
-    await succeeds(
-      'accounts',
-      'add',
-      'other',
-      '--home',
-      home,
-      '--accounts-file',
-      join(ofRoot, 'accounts.yaml'),
-    )
-    await succeeds('signing', 'resume', '--home', home)
-    await succeeds('debug', 'dump', '--home', home, '--output', join(ofRoot, 'dump'))
-    assert(existsSync(join(ofRoot, 'dump/genesis.json')))
-    // The second is in a directory of the node's user, as beside a database on another disk.
-    lchownSync(join(folder, 'net/node1'), uid, uid)
-    for (const copy of [join(ofRoot, 'copy'), join(folder, 'net/node1/copy')])
-      for (const _ of [1, 2]) await succeeds('backup', copy, '--home', home)
-    await succeeds('restore', join(ofRoot, 'copy'), '--home', join(folder, 'restored'))
-    assert.equal(statSync(join(folder, 'restored/keys/node.seed')).uid, uid)
-  })
-}
+test('root uses the files that it names in its own directory', { skip }, async (t) => {
+  const { folder, home, ofRoot } = aHome(t)
+  const passphraseFile = join(ofRoot, 'secret')
+  const run = async (...args: string[]) => {
+    const { code, err } = await diseq(args, { cwd: ofRoot, env: { DISEQ_HOME: home, DISEQ_PASSPHRASE_FILE: passphraseFile } })
+    assert.equal(code, 0, err)
+  }
+  renameSync(join(home, 'genesis.json'), join(ofRoot, 'genesis.json'))
+  await run('init', '--genesis', 'genesis.json')
+  await run('keys', '--encrypt')
+  await run('accounts', 'add', 'app')
+  await run('accounts', 'add', 'other', '--accounts-file', 'accounts.yaml')
+  await run('signing', 'resume')
+  await run('debug', 'dump', '--output', 'dump')
+  assert(existsSync(join(ofRoot, 'dump/genesis.json')))
+  for (const _ of [1, 2]) await run('backup', 'copy')
+  assertAllBelongTo(0, join(ofRoot, 'copy'))
+  assertAllBelongTo(uid, home)
 
-for (const isReachable of [true, false]) {
-  const where = isReachable ? 'a reachable home' : 'an unreachable home'
+  await run('restore', 'copy', '--home', join(folder, 'restored'))
+  assertAllBelongTo(uid, join(folder, 'restored'))
+  // The former owner could not reach this one.
+  await run('restore', 'copy', '--home', 'trial')
+  assertAllBelongTo(0, join(ofRoot, 'trial'))
+})
 
-  test(`a symlink that appears during a restore of ${where} is not followed`, { skip }, async (t) => {
-    const { folder, home, ofRoot, plant } = aHome(t, isReachable)
-    const copy = await aBackup(folder, home)
-    const release = restrictRoot(home, 'root', [])
-    const onProgress = once(() => {
-      renameSync(join(home, 'database.restoring'), join(home, 'moved'))
-      plant('database.restoring', ofRoot)
-      plant('checkpoint.json', join(ofRoot, 'new'))
-    })
-    await assert.rejects(restore({ directory: copy, home, onProgress }).finally(release), { code: 'EACCES' })
-    assert.deepEqual([readdirSync(ofRoot), statSync(ofRoot).uid], [['secret'], 0])
-  })
+test('a home that its owner cannot reach is refused, with the command that moves it', { skip }, async (t) => {
+  const { folder, home, ofRoot } = aHome(t)
+  await addChain(home)
+  chmodSync(dirname(home), 0o700)
+  const remedy = /cannot enter \S+\/net; stop the node, run "diseq move \S+node0 \/var\/lib\/diseq"/
+  for (const command of [['start'], ['accounts', 'add', 'app'], ['backup', ofRoot], ['restore', ofRoot]])
+    await refuses(remedy, ...command, '--home', home)
+  await succeeds('move', home, join(folder, 'moved'))
+  assert.match(await succeeds('check', '--home', join(folder, 'moved')), /OK: verified up to block 2/)
+})
 
-  test(`a restore into ${where} clears a killed one's files, and gives all to the owner`, {
-    skip,
-  }, async (t) => {
-    const { folder, home } = aHome(t, isReachable)
-    const copy = await aBackup(folder, home)
-    mkdirSync(join(home, 'database.restoring/values'), { recursive: true, mode: 0o700 })
-    assert.doesNotMatch(await succeeds('restore', copy, '--home', home), /\/proc\//)
-    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
-      assert.equal(statSync(join(home, name)).uid, uid, name)
-    assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
-  })
+test("root's backup links the database's files, and its restore gives all to the owner", { skip }, async (t) => {
+  const { home, ofRoot } = aHome(t)
+  const copy = await aBackup(ofRoot, home)
+  assert.equal(statSync(join(copy, 'backup.json')).uid, 0)
+  const before = hashesIn(copy)
+  mkdirSync(join(home, 'database.restoring/values'), { recursive: true, mode: 0o700 })
+  execFileSync('chown', ['-R', `${uid}:${uid}`, home])
+  await succeeds('restore', copy, '--home', home)
+  assertAllBelongTo(uid, home)
+  assert.deepEqual(readdirSync(home).filter((name) => name.startsWith('database')), ['database'])
+  assert.deepEqual(hashesIn(copy), before)
+  assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
+  await refuses(/it has a database/, 'restore', copy, '--home', home)
 
-  test(`a backup of ${where} stays in its directory if that is exchanged`, { skip }, async (t) => {
-    const { home, ofRoot, plant } = aHome(t, isReachable)
-    await addChain(home)
-    const release = restrictRoot(home, 'root', [])
-    const onProgress = once(() => {
-      renameSync(join(home, 'database.backup'), join(home, 'moved'))
-      plant('database.backup', ofRoot)
-    })
-    const settings = loadSettings({ home, env: {} })
-    const options = { home, settings, hasKeys: true, hasDatabase: true, onProgress, onWarning: assert.fail }
-    await backUp({ ...options, directory: join(home, 'database.backup') }).finally(release)
-    assert(existsSync(join(home, 'moved/backup.json')))
-    await refuses(/permission denied/, 'backup', join(home, 'database.backup'), '--home', home)
-    assert.deepEqual(readdirSync(ofRoot), ['secret'])
-  })
+  await succeeds('backup', copy, '--database', '--home', home)
+  const table = readdirSync(join(home, 'database')).find((name) => name.endsWith('.ldb')) ?? assert.fail()
+  assert.equal(statSync(join(copy, 'database', table)).ino, statSync(join(home, 'database', table)).ino)
+})
 
-  test(`a backup that the owner of ${where} owns is replaced and restored as that user`, {
-    skip,
-  }, async (t) => {
-    const { folder, home } = aHome(t, isReachable)
-    const copy = join(home, 'copy')
-    renameSync(await aBackup(folder, home), copy)
-    execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
-    await succeeds('restore', copy, '--home', home)
-    await succeeds('backup', copy, '--database', '--home', home)
-    assert.equal(statSync(join(copy, 'backup.json')).uid, uid)
-  })
+test("a restore follows no symlink of the owner, in the home or in that user's backup", { skip }, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t)
+  const copy = await aBackup(folder, home)
+  plant('checkpoint.json', join(ofRoot, 'new'))
+  await refuses(/permission denied/, 'restore', copy, '--home', home)
+  assert.deepEqual([readdirSync(ofRoot), statSync(ofRoot).uid], [['secret'], 0])
 
-  test(`root moves ${where}, and creates nothing behind its symlinks`, { skip }, async (t) => {
-    const { folder, home, ofRoot, plant } = aHome(t, isReachable)
-    plant('signing-record')
-    await refuses(/permission denied/, 'move', home, join(folder, 'moved/home'))
-    assert.deepEqual(readdirSync(ofRoot), ['secret'])
-    rmSync(join(home, 'signing-record'))
-    // The second move is between directories of the node's user.
-    lchownSync(dirname(home), uid, uid)
-    await succeeds('move', home, join(folder, 'net/next'))
-    await succeeds('move', join(folder, 'net/next'), home)
-    await succeeds('move', home, join(ofRoot, 'moved/home'))
-    assert.equal(statSync(join(ofRoot, 'moved/home/keys')).uid, uid)
-    assert.equal(statSync(join(home, 'MOVED')).uid, uid)
-  })
+  plant('copy', copy)
+  await refuses(/permission denied/, 'restore', join(home, 'copy'), '--home', home)
+  await refuses(/permission denied/, 'restore', join(home, 'copy'), '--home', join(folder, 'new'))
+})
 
-  test(`the commands of an operator work in ${where}, and name it`, { skip }, async (t) => {
-    const { home } = aHome(t, isReachable)
-    await addChain(home)
-    for (const args of [
-      ['keys'],
-      ['inspect'],
-      ['access'],
-      ['access', 'deny', peerIdOfHome(join(home, '../node1'))],
-      ['accounts', 'add', 'app'],
-      ['accounts', 'list'],
-      ['keys', '--rotate', '--name', 'anna'],
-    ])
-      assert.doesNotMatch(await succeeds(...args, '--home', home), /\/proc\//)
-    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
-      assert.equal(statSync(join(home, name)).uid, uid, name)
-  })
-}
+test("a backup in a directory of the home's owner is made and restored as that user", { skip }, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t)
+  const copy = await aBackup(home, home)
+  assertAllBelongTo(uid, copy)
+  for (const target of [home, join(folder, 'new')]) {
+    await succeeds('restore', copy, '--home', target)
+    assertAllBelongTo(uid, target)
+  }
+  plant('link', ofRoot)
+  await refuses(/permission denied/, 'backup', join(home, 'link'), '--home', home)
+  assert.deepEqual(readdirSync(ofRoot), ['secret'])
+})
+
+test("a new backup in a directory such as /tmp is root's", { skip }, async (t) => {
+  const { folder, home } = aHome(t)
+  chmodSync(folder, 0o1777)
+  await succeeds('backup', join(folder, 'new/copy'), '--home', home)
+  assertAllBelongTo(0, join(folder, 'new'))
+})
+
+test('root moves a home, and creates nothing behind its symlinks', { skip }, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t)
+  plant('signing-record')
+  await refuses(/permission denied/, 'move', home, join(folder, 'moved/home'))
+  rmSync(join(home, 'signing-record'))
+  plant('../link', ofRoot)
+  await refuses(/permission denied/, 'move', home, join(folder, 'net/link/home'))
+  assert.deepEqual(readdirSync(ofRoot), ['secret'])
+  await succeeds('move', home, join(ofRoot, 'moved/home'))
+  assert.equal(statSync(join(home, 'MOVED')).uid, uid)
+  await succeeds('move', join(ofRoot, 'moved/home'), home)
+  // Between directories of the node's user.
+  lchownSync(dirname(home), uid, uid)
+  await succeeds('move', home, join(folder, 'net/next'))
+  assertAllBelongTo(uid, home)
+})
+
+test("the commands of an operator leave only the owner's files in a home", { skip }, async (t) => {
+  const { home } = aHome(t)
+  await addChain(home)
+  for (const args of [
+    ['keys'],
+    ['inspect'],
+    ['access', 'deny', peerIdOfHome(join(home, '../node1'))],
+    ['accounts', 'add', 'app', '--of', 'self'],
+    ['accounts', 'list'],
+    ['keys', '--rotate', '--name', 'anna'],
+  ])
+    await succeeds(...args, '--home', home)
+  assertAllBelongTo(uid, home)
+})
 
 test('root uses the paths that it names, whoever owns them and however they are written', {
   skip,
 }, async (t) => {
-  const { folder, home, ofRoot } = aHome(t, true)
+  const { folder, home, ofRoot } = aHome(t)
   const copy = join(ofRoot, 'copy')
   renameSync(await aBackup(folder, home), copy)
   execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
   await succeeds('restore', copy, '--home', home)
-  await succeeds('backup', copy, '--database', '--home', home)
 
   mkdirSync(join(ofRoot, 'bin'))
   const add = (name: string, file: string) =>
@@ -245,11 +282,10 @@ test('root uses the paths that it names, whoever owns them and however they are 
   await add('two', accounts)
   assert.match(readFileSync(accounts, 'utf8'), /one:.*two:/s)
   assert.equal(statSync(accounts).uid, uid)
-  await add('three', join(copy, 'accounts.yaml'))
 })
 
 test('a path that root names is not followed through a symlink of the owner', { skip }, async (t) => {
-  const { home, ofRoot, secretFile, plant } = aHome(t, true)
+  const { home, ofRoot, secretFile, plant } = aHome(t)
   mkdirSync(join(ofRoot, 'bin'))
   plant('link', join(ofRoot, 'bin'))
   mkdirSync(join(ofRoot, 'sent'))
@@ -260,13 +296,13 @@ test('a path that root names is not followed through a symlink of the owner', { 
 
   // The owner could replace its file in a directory that everyone may write to.
   lchownSync(secretFile, uid, uid)
-  assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), false)
+  assert.equal(canExchange(secretFile, { uid, gid: uid }), false)
   chmodSync(ofRoot, 0o1777)
-  assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), true)
+  assert.equal(canExchange(secretFile, { uid, gid: uid }), true)
 })
 
 test("root's symlink does not hide a directory of the owner", { skip }, async (t) => {
-  const { folder, home, ofRoot, plant } = aHome(t, true)
+  const { folder, home, ofRoot, plant } = aHome(t)
   const [link, empty] = [join(folder, 'link'), join(ofRoot, 'empty')]
   mkdirSync(empty)
   symlinkSync('net/node0/copy', link)
@@ -276,6 +312,7 @@ test("root's symlink does not hide a directory of the owner", { skip }, async (t
   assert.deepEqual(readdirSync(empty), [])
   rmSync(join(home, 'copy'))
   mkdirSync(join(home, 'copy'))
+  lchownSync(join(home, 'copy'), uid, uid)
   await succeeds('backup', link, '--home', home)
 })
 
@@ -283,8 +320,7 @@ test("the owner cannot redirect a backup in a directory of root's that it can wr
   skip,
 }, async (t) => {
   for (const mode of [0o2770, 0o1777]) {
-    const { folder, home, ofRoot, plant } = aHome(t, true)
-    await addChain(home)
+    const { folder, home, ofRoot, plant } = aHome(t)
     const copy = join(folder, 'copy')
     mkdirSync(join(copy, '.unfinished'), { recursive: true })
     lchownSync(join(copy, '.unfinished'), uid, uid)
@@ -296,23 +332,16 @@ test("the owner cannot redirect a backup in a directory of root's that it can wr
 
     rmSync(join(copy, '.unfinished'), { recursive: true, force: true })
     await succeeds('backup', copy, '--home', home)
-    const modes = new Set<number>()
-    const onProgress = () => void modes.add(statSync(copy).mode & 0o7777)
-    const settings = loadSettings({ home, env: {} })
-    const options = { home, settings, hasKeys: true, hasDatabase: true, onProgress, onWarning: assert.fail }
-    const release = restrictRoot(home, 'root', [])
-    await backUp({ ...options, directory: copy }).finally(release)
-    assert.deepEqual([...modes, statSync(copy).mode & 0o7777], [mode & ~0o022, mode])
-    assert.equal(statSync(join(copy, 'backup.json')).uid, 0)
+    assert.equal(statSync(join(copy, 'backup.json')).uid, uid)
   }
 })
 
 test("naming a directory above the home does not make the home root's", { skip }, (t) => {
-  const { folder, home, secretFile, plant } = aHome(t, true)
+  const { folder, home, secretFile, plant } = aHome(t)
   plant('link')
-  const release = restrictRoot(home, 'root', [folder])
+  const release = restrictRoot({ uid, gid: uid }, [folder])
   try {
-    const read = (path: string) => withRightsFor(path, (own) => readFileSync(own, 'utf8'))
+    const read = (path: string) => readFile(path).toString()
     assert.throws(() => read(join(home, 'link')), { code: 'EACCES' })
     assert.equal(read(secretFile), secret)
   } finally {
@@ -321,7 +350,7 @@ test("naming a directory above the home does not make the home root's", { skip }
 })
 
 test('the owner can redirect a path if it can change an entry on the way', { skip }, (t) => {
-  const { folder, ofRoot } = aHome(t, true)
+  const { folder, ofRoot } = aHome(t)
   for (const [name, mode, gid] of [
     ['open', 0o777, 0],
     ['sticky', 0o1777, 0],
@@ -334,7 +363,7 @@ test('the owner can redirect a path if it can change an entry on the way', { ski
   }
   symlinkSync(join(folder, 'net/node1'), join(ofRoot, 'link'))
   symlinkSync('loop', join(ofRoot, 'loop'))
-  const redirects = (path: string) => canRedirect(`${folder}/${path}`, { uid, gid: uid, groups: [] })
+  const redirects = (path: string) => canExchange(`${folder}/${path}/file`, { uid, gid: uid })
   for (const path of ['open/own', 'group/own', 'sticky', 'sticky/new', 'root/link/../node0/a', 'root/loop'])
     assert.equal(redirects(path), true, path)
   for (const path of ['sticky/own/new', 'other/own', 'root/link/keys', 'root/new/new'])
@@ -342,107 +371,61 @@ test('the owner can redirect a path if it can change an entry on the way', { ski
 })
 
 test('the kernel says whether the owner can write in a directory, so an ACL counts', { skip }, (t) => {
-  const { ofRoot } = aHome(t, true)
+  const { ofRoot } = aHome(t)
   // As `setfacl -m u:900:rwx`, which sets the mode to 770 while the group is root's.
   const script = `import os, struct, sys
 entries = [(1, 7, -1), (2, 7, ${uid}), (4, 0, -1), (16, 7, -1), (32, 0, -1)]
 os.setxattr(sys.argv[1], 'system.posix_acl_access', struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *e) for e in entries))`
   if (spawnSync('python3', ['-c', script, ofRoot]).status !== 0) return t.skip('needs ACLs')
-  const redirects = (id: number) => canRedirect(ofRoot, { uid: id, gid: id, groups: [] })
+  const redirects = (id: number) => canExchange(join(ofRoot, 'secret'), { uid: id, gid: id })
   assert.deepEqual([redirects(uid), redirects(uid + 1), readdirSync(ofRoot)], [true, false, ['secret']])
 })
 
 test("an argument that is no path gives no rights to root's file of that name", { skip }, async (t) => {
-  const { home, ofRoot, secretFile } = aHome(t, true)
+  const { home, ofRoot, secretFile } = aHome(t)
   writeFileSync(secretFile, 'accounts: {}\n')
   writeFileSync(join(home, 'config.yaml'), `accountsFile: ${secretFile}\n`)
-  const before = process.cwd()
-  process.chdir(dirname(ofRoot))
-  t.after(() => process.chdir(before))
-  await refuses(/permission denied/, 'accounts', 'add', basename(ofRoot), '--home', home)
+  const { err } = await diseq(['accounts', 'add', basename(ofRoot), '--home', home], { cwd: dirname(ofRoot) })
+  assert.match(err, /permission denied/)
 })
 
-test('root checks a database below a directory that only root can enter', { skip }, async (t) => {
-  for (const isReachable of [true, false]) {
-    const { home, ofRoot } = aHome(t, isReachable)
-    await addChain(home)
-    renameSync(join(home, 'database'), join(ofRoot, 'database'))
-    symlinkSync(join(ofRoot, 'database'), join(home, 'database'))
-    assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
-    assert.deepEqual(readdirSync(ofRoot), ['database', 'secret'])
-  }
-})
-
-test('root checks and restores a database in a directory of its own', {
-  skip,
-}, async (t) => {
-  const { folder, home, ofRoot, plant } = aHome(t, true)
-  const copy = await aBackup(folder, home)
-  chmodSync(ofRoot, 0o755)
-  const linkTo = (name: string) => {
-    mkdirSync(join(ofRoot, name))
-    lchownSync(join(ofRoot, name), uid, uid)
-    plant('database', join(ofRoot, name))
-  }
-  linkTo('database')
-  await succeeds('restore', copy, '--home', home)
-  assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
-  assert.deepEqual(readdirSync(ofRoot), ['database', 'secret'])
-
-  linkTo('other')
-  mkdirSync(join(ofRoot, 'other.download/kept'), { recursive: true })
-  await refuses(/run "chown -h root"/, 'restore', copy, '--home', home)
-  assert.deepEqual(readdirSync(ofRoot), ['database', 'other', 'other.download', 'secret'])
-  lchownSync(join(home, 'database'), 0, 0)
-  await succeeds('restore', copy, '--home', home)
-  await succeeds('check', '--home', home)
-})
-
-test("root reads a private file that it names in the owner's directory, but no link", { skip }, async (t) => {
-  const { home, ofRoot, secretFile, plant } = aHome(t, true)
+test("root reads a file in the owner's directory only if that user could", { skip }, async (t) => {
+  const { home, ofRoot, secretFile, plant } = aHome(t)
   const node = `http://127.0.0.1:${await freePorts(1)}`
   const errorOf = async (name: string) =>
-    (await diseq(['status', '--node', node, '--token-file', join(home, name)], { env: { DISEQ_HOME: home } }))
-      .err
-  mkdirSync(join(home, 'private'), { mode: 0o700 })
-  for (const name of ['token', 'private/token']) {
-    writeFileSync(join(home, name), secret, { mode: 0o600 })
-    assert.match(await errorOf(name), /unreachable/, name)
-  }
+    (await diseq(['status', '--node', node, '--token-file', join(home, name)], { env: { DISEQ_HOME: home } })).err
+  writeFileSync(join(home, 'token'), secret)
+  chmodSync(join(home, 'token'), 0o644)
+  assert.match(await errorOf('token'), /unreachable/)
   plant('link')
-  plant('folder', ofRoot)
-  for (const name of ['link', 'folder/secret']) assert.match(await errorOf(name), /permission denied/, name)
-  chmodSync(secretFile, 0o600)
+  plant('device', '/dev/null')
   linkSync(secretFile, join(home, 'hard'))
-  assert.match(await errorOf('hard'), /permission denied/)
-
-  // An edit would give the file to the owner.
-  const add = ['--home', home, '--accounts-file', join(home, 'own.yaml')]
-  await succeeds('accounts', 'add', 'one', ...add)
-  lchownSync(join(home, 'own.yaml'), 0, 0)
-  chmodSync(join(home, 'own.yaml'), 0o600)
-  await refuses(/permission denied/, 'accounts', 'add', 'two', ...add)
+  // Its mode allows reading, but its directory does not.
+  writeFileSync(join(ofRoot, 'open'), secret, { mode: 0o644 })
+  plant('folder', ofRoot)
+  for (const name of ['link', 'device', 'hard', 'folder/open'])
+    assert.match(await errorOf(name), /permission denied/, name)
 })
 
-test("root's check copies a read-only database to TMPDIR", { skip }, async (t) => {
-  const { home, ofRoot } = aHome(t, true)
-  await addChain(home)
-  chmodSync(join(home, 'database'), 0o500)
-  const { TMPDIR } = process.env
-  try {
-    process.env.TMPDIR = join(ofRoot, 'missing')
-    await refuses(/missing\/diseq-snapshot-/, 'check', '--home', home)
-    process.env.TMPDIR = ofRoot
-    assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
-    assert.deepEqual(readdirSync(ofRoot), ['secret'])
-  } finally {
-    if (TMPDIR === undefined) delete process.env.TMPDIR
-    else process.env.TMPDIR = TMPDIR
-  }
+test('root edits and restores an accounts file in /etc/diseq', { skip }, async (t) => {
+  const { folder, home } = aHome(t)
+  const path = `/etc/diseq/${basename(folder)}.yaml`
+  const made = mkdirSync('/etc/diseq', { recursive: true })
+  t.after(() => rmSync(made ?? path, { recursive: true, force: true }))
+  await succeeds('accounts', 'add', 'one', '--accounts-file', path)
+  writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
+  await succeeds('accounts', 'add', 'two', '--home', home)
+  await succeeds('backup', join(folder, 'copy'), '--home', home)
+  rmSync(path)
+  await succeeds('restore', join(folder, 'copy'), '--home', home)
+  assert.match(readFileSync(path, 'utf8'), /one:.*two:/s)
+  const { uid: owner, gid, mode } = statSync(path)
+  assert.deepEqual([owner, gid, mode & 0o777, existsSync(join(home, 'accounts.yaml'))], [0, uid, 0o640, false])
+  assertAllBelongTo(uid, home)
 })
 
 test("a restore creates no file in /etc/diseq that root's jobs could load", { skip }, async (t) => {
-  const { folder, home } = aHome(t, true)
+  const { folder, home } = aHome(t)
   await succeeds('accounts', 'add', 'app', '--home', home)
   const copy = await aBackup(folder, home)
   const path = `/etc/diseq/${basename(folder)}.env`
@@ -453,7 +436,7 @@ test("a restore creates no file in /etc/diseq that root's jobs could load", { sk
 })
 
 test('a restore keeps an accounts file that the owner cannot reach', { skip }, async (t) => {
-  const { folder, home, ofRoot } = aHome(t, true)
+  const { folder, home, ofRoot } = aHome(t)
   const path = join(ofRoot, 'accounts.yaml')
   writeFileSync(join(home, 'accounts.yaml'), 'accounts: {}\n')
   const copy = await aBackup(folder, home)
@@ -464,17 +447,18 @@ test('a restore keeps an accounts file that the owner cannot reach', { skip }, a
 })
 
 test("a database with root's files is refused with advice", { skip }, async (t) => {
-  const { home } = aHome(t, true)
+  const { home } = aHome(t)
   await addChain(home)
   execFileSync('find', [join(home, 'database'), '-name', 'LOCK', '-exec', 'chown', '0:0', '{}', '+'])
   await refuses(/as the home's owner, so give the database's files to that user/, 'check', '--home', home)
 })
 
 test("a restore removes a killed one's download, unless it restores from there", { skip }, async (t) => {
-  const { folder, home } = aHome(t, true)
+  const { folder, home } = aHome(t)
   const [copy, download] = [await aBackup(folder, home), join(home, 'database.download')]
   mkdirSync(download, { mode: 0o700 })
   execFileSync('cp', ['-a', copy, download])
+  execFileSync('chown', ['-R', `${uid}:${uid}`, download])
   await succeeds('restore', join(download, 'copy'), '--home', home)
   assert(existsSync(join(download, 'copy/backup.json')))
   rmSync(join(home, 'database'), { recursive: true })
@@ -483,7 +467,7 @@ test("a restore removes a killed one's download, unless it restores from there",
 })
 
 test("bench, which uses no home, keeps root's rights whatever DISEQ_HOME is", { skip }, async (t) => {
-  const { home } = aHome(t, true)
+  const { home } = aHome(t)
   const data = join(home, 'data')
   writeFileSync(data, '', { mode: 0o600 })
   const { err } = await diseq(['bench', '--network', 'local', '--data', data], { env: { DISEQ_HOME: home } })
@@ -491,7 +475,7 @@ test("bench, which uses no home, keeps root's rights whatever DISEQ_HOME is", { 
 })
 
 test("a directory of root's in the place of the keys does not lift the rule", { skip }, async (t) => {
-  const { home, secretFile, plant } = aHome(t, true)
+  const { home, secretFile, plant } = aHome(t)
   renameSync(join(home, 'keys'), join(home, 'own'))
   mkdirSync(join(home, 'keys'), { mode: 0o700 })
   plant('config.yaml', secretFile)

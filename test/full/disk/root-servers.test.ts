@@ -39,12 +39,12 @@ function assertDropped(pid: number | undefined): void {
   }
 }
 
-/** @param isHidden whether only root can reach the home and the program, as below /root. */
-function aServer(t: TestContext, isHidden: boolean) {
+/** Only root can reach the program, as below /root. */
+function aServer(t: TestContext) {
   const folder = tempDir(t)
   makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 1 }, Date.now())
   const [home, ofRoot, program] = [join(folder, 'net/node0'), join(folder, 'root'), join(folder, 'program')]
-  for (const path of [folder, join(folder, 'net')]) chmodSync(path, isHidden ? 0o700 : 0o755)
+  for (const path of [folder, join(folder, 'net')]) chmodSync(path, 0o755)
   for (const path of [ofRoot, program]) mkdirSync(path, { mode: 0o700 })
   sealKeys(home, 'a passphrase')
   execFileSync('chown', ['-R', `${uid}:${uid}`, home])
@@ -69,13 +69,10 @@ function aServer(t: TestContext, isHidden: boolean) {
   return { home, ofRoot, start }
 }
 
-for (const isHidden of [false, true]) {
-  const where = isHidden ? 'that only root can reach' : 'that its owner can reach'
-
-  test(`a node in a home ${where} cannot become root again, and follows no later symlink`, {
+  test('a node that root starts cannot become root again, and follows no later symlink', {
     skip,
   }, async (t) => {
-    const { home, ofRoot, start } = aServer(t, isHidden)
+    const { home, ofRoot, start } = aServer(t)
     const node = start('start', '--http', '127.0.0.1:8080')
     await node.waitForOutput(/Running: HTTP at/)
     assertDropped(node.process.pid)
@@ -99,8 +96,8 @@ for (const isHidden of [false, true]) {
       assert.equal(statSync(join(home, name)).uid, uid, name)
   })
 
-  test(`a signer in a home ${where} cannot become root again`, { skip }, async (t) => {
-    const { home, start } = aServer(t, isHidden)
+  test('a signer that root starts cannot become root again', { skip }, async (t) => {
+    const { home, start } = aServer(t)
     // The second start replaces the first one's socket.
     for (const _ of [1, 2]) {
       const signer = start('signer', '--listen', '127.0.0.1:7000', '--node', '1'.repeat(64))
@@ -111,10 +108,9 @@ for (const isHidden of [false, true]) {
       assert.equal(await signer.stop(), 0)
     }
   })
-}
 
 test('a server that root starts says how to get a privileged port', { skip }, async (t) => {
-  const { start } = aServer(t, false)
+  const { start } = aServer(t)
   for (const args of [
     ['start', '--http', '127.0.0.1:80'],
     ['start', '--p2p', '/ip4/127.0.0.1/tcp/443'],

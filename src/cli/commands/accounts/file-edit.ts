@@ -19,9 +19,10 @@ import {
   sourceOf,
 } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home-paths.ts'
-import { quietly } from '../../../home/root-access.ts'
+import { quietly } from '../../../util/quietly.ts'
 import { isThere, plainValue, readTextFile, withHomeFolder } from '../../../home/text.ts'
 import { behindLinks } from '../../../storage/whole-file.ts'
+import { dropRoot, prepareAccountsEdit } from '../../drop-root.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { rewrite, until, whileLocked } from '../../file-edits.ts'
 import { isHome, requireHome } from '../../home-folder.ts'
@@ -73,7 +74,8 @@ export async function edit(
   change: Change,
   { newFile, isGrant }: EditOptions = {},
 ): Promise<void> {
-  const { home, path } = target
+  const { home } = target
+  const path = await prepareAccountsEdit(target.path)
   const write = () => {
     const loadedAt = home === undefined ? undefined : loadTimeOf(home)
     const before = textOf(path)
@@ -88,7 +90,8 @@ export async function edit(
   if (home === undefined) return
   if (await isReloadedOrStopped(home, loadedAt)) {
     if (target.kind !== 'of-home') return
-    await whileLocked(path, () => requireAccounts(target, terminal), wording)
+    await dropRoot()
+    await whileLocked(homePaths(home).config, () => requireAccounts(target, terminal), wording)
     // This restriction does not come from an earlier release, so it needs no upgrade step.
     if (before === undefined) rewrite(homePaths(home).upgraded, '')
     return

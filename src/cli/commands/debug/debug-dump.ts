@@ -1,6 +1,6 @@
 // Collects the data for `diseq debug dump`: files from the home and API responses from the running node. Keys are
 // never copied. Only the optional heap snapshot contains them, and it stays in the home.
-import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, readSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
 import { join } from 'node:path'
@@ -10,11 +10,13 @@ import { accountsPathOf, loadSettings } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
-import { withRightsForOutput } from '../../../home/root-access.ts'
+import { readFile } from '../../../home/text.ts'
 import { memoryLimitBytes } from '../../../node/memory-limit.ts'
 import { softwareVersion } from '../../../node/version.ts'
+import { openToRead } from '../../../storage/owner-reads.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
 import type { PeerId } from '../../../types/index.ts'
+import { dropRoot } from '../../drop-root.ts'
 import { lineOf } from '../../errors.ts'
 import { requestHeap } from '../../heap-requests.ts'
 import { addressOfHome, useTokenOfHome } from '../../home-node.ts'
@@ -61,17 +63,17 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   const paths = homePaths(home)
   const files: string[] = []
   const missing: string[] = []
-  withRightsForOutput(folder, (own) => makeFolderSync(own, 0o700))
+  makeFolderSync(folder, 0o700)
   const write = (name: string, content: string | Uint8Array): void => {
-    withRightsForOutput(folder, (own) => replaceFileSync(join(own, name), content, { mode: 0o600 }))
+    replaceFileSync(join(folder, name), content, { mode: 0o600 })
     files.push(name)
   }
   write('machine.json', `${JSON.stringify(await machine(home), null, 2)}\n`)
   for (const [name, path] of Object.entries({ 'config.yaml': paths.config, 'genesis.json': paths.genesis })) {
-    if (existsSync(path)) write(name, readFileSync(path))
+    if (existsSync(path)) write(name, readFile(path))
     else missing.push(`${path}: not found`)
   }
-  if (existsSync(paths.guards)) write('guards.yaml', readFileSync(paths.guards))
+  if (existsSync(paths.guards)) write('guards.yaml', readFile(paths.guards))
   try {
     const settings = loadSettings({ home, env: {} })
     const file = accountsOfHome(home, settings)
@@ -111,6 +113,7 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
     return reply !== undefined && 'reason' in reply && /ECONNREFUSED/.test(reply.reason)
   }
   const { isHeapWanted, isForced } = options
+  if (isHeapWanted) await dropRoot()
   const heapFile = isHeapWanted ? await requestHeap(home, onProgress, { isForced, hasStopped }) : undefined
   return { files, missing, heapFile }
 }
@@ -131,11 +134,11 @@ async function machine(home: string): Promise<object> {
 }
 
 function endOf(path: string): Uint8Array {
-  const { size } = statSync(path)
-  const length = Math.min(size, logBytesMax)
-  const bytes = new Uint8Array(length)
-  const file = openSync(path, 'r')
+  const file = openToRead(path)
   try {
+    const { size } = fstatSync(file)
+    const length = Math.min(size, logBytesMax)
+    const bytes = new Uint8Array(length)
     return bytes.subarray(0, readSync(file, bytes, 0, length, size - length))
   } finally {
     closeSync(file)

@@ -1,0 +1,144 @@
+// Decides with whose rights a command runs when root uses the home of another user, who may have planted symlinks there.
+//
+// Root begins by reading only what that user could (storage/owner-reads.ts), and the files that the command line names. A
+// command that works on the home then becomes its owner, once and for good. Root never writes where the owner can interfere.
+import { statSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import type { Command } from 'commander'
+import {
+  canExchange,
+  canInterfere,
+  claimDirectory,
+  closedAbove,
+  isSharedAccountsFile,
+  type Owner,
+  otherOwnerOf,
+  requireReachable,
+  restrictRoot,
+} from '../home/owner.ts'
+import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
+import { become, isRestricted } from '../storage/owner-reads.ts'
+import { behindLinks } from '../storage/whole-file.ts'
+import { assert } from '../util/assert.ts'
+import { quietly } from '../util/quietly.ts'
+import { folder, hasDefaultNode } from './command.ts'
+import type { Terminal } from './terminal.ts'
+
+/** The options and arguments that name files, by commander's names. Any other value gives no rights to a file. */
+const fileNames = {
+  /** Root reads these before it becomes the owner. */
+  inputs: ['genesis', 'checkpoint', 'senders', 'sign', 'add', 'request', 'files'],
+  /** A command reads these again when they change, or in pieces. */
+  others: ['file', 'cursor', 'state', 'tokenFile', 'clientCert', 'clientKey', 'accountsFile'],
+}
+
+/** The files that a client's command writes, or writes beside, by the command's name. */
+const outputsOf: Readonly<Record<string, readonly string[]>> = {
+  follow: ['cursor', 'checkpoint', 'evidence'],
+  import: ['file', 'state'],
+}
+
+/** These work on root's files too. They drop root themselves, or leave the home to a child (home/owner-process.ts). */
+const mixedCommands = ['accounts', 'backup', 'debug', 'move', 'restore']
+
+interface Pending {
+  readonly owner: Owner
+  readonly group: string
+  readonly inputs: readonly string[]
+  /** The paths that root has chosen. */
+  readonly chosen: string[]
+  readonly ownsProcess: boolean
+}
+
+/** Set while root runs a command for the home of another user. */
+let pending: Pending | undefined
+
+/** Call before a command reads anything, and call the result after it. @throws HomeError */
+export function restrictRootFor(command: Command, { env, ownsProcess = false }: Terminal): () => void {
+  const group = (command.parent?.parent ? command.parent : command).name()
+  const home = homeOf(command, env)
+  // The service's commands have their own child.
+  const owner = home === undefined || group === 'service' ? undefined : otherOwnerOf(home)
+  if (home === undefined || owner === undefined) return () => undefined
+  if (worksOnHome(command)) requireReachable(home, owner)
+  const inputs = [...pathsIn(command, fileNames.inputs), ...formsOf(env.DISEQ_PASSPHRASE_FILE)]
+  const chosen = [...inputs, ...pathsIn(command, fileNames.others), ...formsOf(env.DISEQ_ACCOUNTS_FILE)]
+  // Commands replace the target of a symlink.
+  chosen.push(...chosen.filter((path) => !canExchange(path, owner)).map((path) => behindLinks(path)))
+  pending = { owner, group, inputs, chosen, ownsProcess }
+  const release = restrictRoot(owner, chosen)
+  return () => {
+    pending = undefined
+    release()
+  }
+}
+
+/** Call once the command's credentials are loaded. */
+export async function dropRootFor(command: Command): Promise<void> {
+  if (pending === undefined || mixedCommands.includes(pending.group)) return
+  const { owner, group } = pending
+  const named = (outputsOf[group] ?? []).filter((name) => command.getOptionValueSource(name) !== 'default')
+  if (worksOnHome(command) || pathsIn(command, named).some((path) => canExchange(path, owner)))
+    await dropRoot()
+}
+
+/** Call before writing in a directory that root has named. Becomes the home's owner if that user can interfere there. */
+export async function prepareOutput(directory: string): Promise<void> {
+  if (pending === undefined) return
+  claimDirectory(directory, pending.owner)
+  if (canInterfere(directory, pending.owner)) await dropRoot()
+  else pending.chosen.push(directory)
+}
+
+/** Call before editing an accounts file. Becomes the home's owner unless the file is root's to edit.
+ *  @returns the path to use. */
+export async function prepareAccountsEdit(path: string): Promise<string> {
+  if (pending === undefined) return path
+  const target = behindLinks(path)
+  if (!isRestricted(target) || isSharedAccountsFile(target, pending.owner)) return target
+  await dropRoot()
+  return path
+}
+
+/** Becomes the home's owner for good. Does nothing unless this process is root, and the home is another user's. */
+export async function dropRoot(): Promise<void> {
+  if (pending === undefined) return
+  const { owner, group, inputs, ownsProcess } = pending
+  assert(ownsProcess, 'only a command with a process of its own can drop root')
+  for (const path of inputs) holdFile(path)
+  if (closedAbove(fileURLToPath(import.meta.url), owner) !== undefined)
+    await (await import('./late-modules.ts')).loadLateModules(group)
+  become(owner)
+  pending = undefined
+}
+
+/** False once root has become a home's owner, if DISEQ is installed below /root. */
+export function canReadProgram(): boolean {
+  return quietly(() => statSync(fileURLToPath(import.meta.url))) !== undefined
+}
+
+function pathsIn(command: Command, names: readonly string[]): string[] {
+  const argument = (name: string) =>
+    command.processedArgs[command.registeredArguments.findIndex((each) => each.name() === name)]
+  return names.flatMap((name) => command.getOptionValue(name) ?? argument(name)).flatMap(formsOf)
+}
+
+/** Commands accept a path in quotes or with a tilde, and a validator's record as PATH=POWER. */
+function formsOf(value: unknown): string[] {
+  if (typeof value !== 'string') return []
+  const forms = [value, withHomeFolder(plainValue(value)), value.replace(/=\d+$/, '')]
+  return [...new Set(forms)].filter((path) => path !== '')
+}
+
+function homeOf(command: Command, env: Terminal['env']): string | undefined {
+  if (command.name() === 'move') return command.processedArgs[0]
+  const usesHome = hasDefaultNode(command) || command.options.some(({ long }) => long === '--home')
+  return (
+    command.getOptionValue('home') ?? (usesHome ? quietly(() => folder(env.DISEQ_HOME ?? '')) : undefined)
+  )
+}
+
+/** A command whose `--home` is DISEQ_HOME works on the home. The others only find their node and its token there. */
+function worksOnHome({ options }: Command): boolean {
+  return options.some(({ envVar }) => envVar === 'DISEQ_HOME')
+}

@@ -1,0 +1,146 @@
+// `diseq restore` as root. Where the home's owner can interfere, a child that runs as that user restores the home. Root sends
+// it the files of a backup that it cannot read.
+import { appendFileSync, createReadStream, mkdirSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { removeTree } from '../../storage/index.ts'
+import { openToRead } from '../../storage/owner-reads.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
+import { homePaths } from '../home-paths.ts'
+import {
+  canExchange,
+  canInterfere,
+  claimDirectory,
+  closedAbove,
+  give,
+  isSharedAccountsFile,
+  nextOwnerOf,
+  type Owner,
+  otherOwnerOf,
+  restrictRoot,
+} from '../owner.ts'
+import { listeners, type RunTask, withTasks } from '../owner-process.ts'
+import { isThere, readFile } from '../text.ts'
+import { type Contents, contentsIn, contentsName, incomplete, verifiedContents } from './contents.ts'
+import { finishExchange, workName } from './destination.ts'
+import {
+  giveHome,
+  lockHome,
+  type Options,
+  type Restored,
+  requireSameNode,
+  requireVacant,
+  restore,
+} from './restore.ts'
+import { listedFiles, requireAllFiles } from './restore-database.ts'
+
+const chunkBytes = 1024 * 1024
+
+/** In the child, while it receives files. */
+let unlock: (() => Promise<void>) | undefined
+
+export const tasks = {
+  /** @returns the empty directory for the files. On the database's disk, the restore takes them by hard links. */
+  async beginDownload(home: string, hasDatabase: boolean): Promise<string> {
+    if (hasDatabase) requireVacant(home, { hasDatabase })
+    makeFolderSync(home, 0o700)
+    if (hasDatabase) unlock = await lockHome(home)
+    const download = `${hasDatabase ? homePaths(home).database : join(home, 'database')}.download`
+    removeTree(download)
+    mkdirSync(download, 0o700)
+    return download
+  },
+  append(path: string, bytes: Uint8Array): void {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    appendFileSync(path, bytes, { mode: 0o600 })
+  },
+  async restore(directory: string, home: string): Promise<Restored> {
+    await unlock?.()
+    return restore({ directory, home, onProgress: listeners.onProgress, leavesSharedAccounts: true })
+  },
+  removeTree,
+}
+
+/** Like `restore`, whoever runs it and whoever owns the home. */
+export async function restoreAnyHome(options: Options): Promise<Restored> {
+  const { directory, home, onProgress } = options
+  const isRoot = process.geteuid?.() === 0 && exists(directory)
+  const present = otherOwnerOf(home)
+  const owner = present ?? (isRoot ? nextOwnerOf(home, formerOwnerIn(directory)) : undefined)
+  if (owner === undefined || !isRoot) return restore(options)
+  claimDirectory(home, owner)
+  const isHomeOpen = canInterfere(home, owner)
+  const isBackupOpen = canInterfere(directory, owner)
+  if (!isHomeOpen && !isBackupOpen && !canExchange(homePaths(home).database, owner)) return restore(options)
+  const release = restrictRoot(owner, [directory, home])
+  try {
+    if (!isBackupOpen) await finishExchange(directory)
+    if (present === undefined && !isHomeOpen) await handOver(options, owner)
+    const isReadable = canExchange(join(directory, contentsName), owner) && !closedAbove(directory, owner)
+    const restored = await withTasks({ owner, tasks, url: import.meta.url, onProgress }, (runTask) =>
+      isReadable ? runTask('restore', directory, home) : sendAndRestore(options, runTask),
+    )
+    return { ...restored, ...restoreSharedAccounts(directory, restored, owner), owner }
+  } finally {
+    release()
+  }
+}
+
+/** Gives a new home to the backup's former owner. A home that the restore would refuse stays root's. */
+async function handOver({ directory, home }: Options, owner: Owner): Promise<void> {
+  requireVacant(home, { hasDatabase: false })
+  if (exists(home)) requireSameNode(directory, home, await verifiedContents(directory))
+  makeFolderSync(dirname(resolve(home)))
+  makeFolderSync(home, 0o700)
+  giveHome({ home, owner })
+}
+
+/** A backup that was killed during its last renames has its manifest in the draft. */
+function formerOwnerIn(directory: string): Owner | undefined {
+  return (contentsIn(directory) ?? contentsIn(join(directory, workName, 'new')))?.source?.owner
+}
+
+async function sendAndRestore(
+  { directory, home, onProgress }: Options,
+  runTask: RunTask<typeof tasks>,
+): Promise<Restored> {
+  const contents = await verifiedContents(directory)
+  if (contents.database !== undefined) await requireAllFiles(directory)
+  const download = await runTask('beginDownload', home, contents.database !== undefined)
+  try {
+    const totalFiles = contents.database?.fileCount ?? 0
+    let doneFiles = 0
+    for await (const name of namesIn(directory, contents)) {
+      if (name.startsWith('database/')) onProgress({ doneFiles: doneFiles++, totalFiles })
+      const input = createReadStream('', { fd: openToRead(join(directory, name)), highWaterMark: chunkBytes })
+      for await (const bytes of input) await runTask('append', join(download, name), bytes)
+      if (input.bytesRead === 0) await runTask('append', join(download, name), new Uint8Array())
+    }
+    if (contentsIn(directory)?.time !== contents.time)
+      throw incomplete(directory, 'a new backup has replaced it meanwhile')
+    return await runTask('restore', download, home).catch((error: Error) => {
+      error.message = error.message.replaceAll(download, directory)
+      throw error
+    })
+  } finally {
+    // The next restore removes what is left.
+    await runTask('removeTree', download).catch(() => undefined)
+  }
+}
+
+/** Only what the backup lists, because its directory may hold other files of root's. */
+async function* namesIn(directory: string, { files, database }: Contents): AsyncGenerator<string, void> {
+  yield* [contentsName, ...Object.keys(files)]
+  if (database !== undefined) for await (const { name } of listedFiles(directory)) yield `database/${name}`
+}
+
+/** The owner cannot write to /etc/diseq, and gets only the right to read there. */
+function restoreSharedAccounts(directory: string, restored: Restored, owner: Owner): Partial<Restored> {
+  const { missingAccountsFile: path, kept } = restored
+  if (path === undefined) return {}
+  if (isThere(path)) return { missingAccountsFile: undefined, kept: [...kept, path] }
+  if (!isSharedAccountsFile(path, owner)) return {}
+  makeFolderSync(dirname(path))
+  replaceFileSync(path, readFile(homePaths(directory).accounts), { mode: 0o640 })
+  give(path, { ...owner, uid: 0 })
+  return { missingAccountsFile: undefined }
+}

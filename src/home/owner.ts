@@ -1,0 +1,162 @@
+// Who owns a home, and which paths that user can reach or redirect.
+import {
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from 'node:fs'
+import { dirname, isAbsolute, resolve } from 'node:path'
+import { type Owner, restrictReads, tryAs } from '../storage/owner-reads.ts'
+import { exists } from '../storage/whole-file.ts'
+import { quietly } from '../util/quietly.ts'
+import { HomeError } from './home-error.ts'
+import { homePaths } from './home-paths.ts'
+
+export type { Owner }
+
+/** As in Linux. */
+const linksMax = 40
+
+function users(): Owner[] {
+  const lines = exists('/etc/passwd') ? readFileSync('/etc/passwd', 'utf8').split('\n') : []
+  return lines
+    .map((line) => line.split(':'))
+    .map(([name = '', , uid, gid]) => ({ name, uid: Number(uid), gid: Number(gid) }))
+}
+
+export function ownerOf(home: string): Owner {
+  const { keys } = homePaths(home)
+  // Mounted secrets may belong to root, and so may a volume's top directory. A symlink's target comes last, because
+  // its own user or the home's has chosen it. Errors are ignored, because the owner can cause them.
+  const owners = [
+    quietly(() => lstatSync(keys)),
+    ...[home, keys].map((path) => quietly(() => statSync(path))),
+    quietly(() => lstatSync(resolve(home))),
+  ]
+  const { uid = 0, gid = 0 } = owners.find((each) => each !== undefined && each.uid !== 0) ?? {}
+  return users().find((user) => user.uid === uid) ?? { uid, gid }
+}
+
+/** The home's owner, if this process is root and the owner is not. Nobody else can run a node in a directory that only root
+ *  can write to, even if its keys are mounted from another user's. */
+export function otherOwnerOf(home: string): Owner | undefined {
+  if (process.geteuid?.() !== 0) return undefined
+  const owner = ownerOf(home)
+  if (owner.uid === 0) return undefined
+  return canExchange(`${home}/${newEntry}`, owner) ? owner : undefined
+}
+
+/** To whom root gives a restored home: its present owner, or if that is root, its former one, who must be able to reach it.
+ *  Undefined if the files stay with the user who runs the command. */
+export function nextOwnerOf(home: string, former: Owner | undefined): Owner | undefined {
+  if (process.geteuid?.() !== 0) return undefined
+  const here =
+    former && (users().find(({ name }) => name === former.name) ?? { uid: former.uid, gid: former.gid })
+  return [ownerOf(home), here].find(
+    (owner) => owner !== undefined && owner.uid !== 0 && closedAbove(home, owner) === undefined,
+  )
+}
+
+/** Does nothing while root works as the owner, whose files are its own already. */
+export function give(path: string, owner: Owner | undefined): void {
+  if (owner !== undefined && process.geteuid?.() === 0) lchownSync(path, owner.uid, owner.gid)
+}
+
+/** The topmost directory on the way to a path that the user cannot enter. */
+export function closedAbove(path: string, user: Owner): string | undefined {
+  const forms = [resolve(path), quietly(() => realpathSync(path)) ?? []].flat()
+  return forms.flatMap(parentsOf).find((directory) => {
+    const stats = quietly(() => statSync(directory))
+    if (stats === undefined || stats.mode & (stats.uid === user.uid ? 0o100 : 0o001)) return false
+    return !(stats.mode & 0o010) || tryAs(user, 'X_OK', directory) === undefined
+  })
+}
+
+function parentsOf(path: string): string[] {
+  return dirname(path) === path ? [] : [...parentsOf(dirname(path)), dirname(path)]
+}
+
+/** @throws HomeError */
+export function requireReachable(home: string, owner: Owner): void {
+  const closed = closedAbove(home, owner)
+  if (closed === undefined) return
+  const quoted = /^[\w/.-]+$/.test(home) ? home : `'${home.replaceAll("'", "'\\''")}'`
+  throw new HomeError(
+    'wrong-config',
+    `${home}: its owner, the user ${owner.name ?? owner.uid}, cannot enter ${closed}; stop the node, run "diseq move ${quoted} /var/lib/diseq", and use that home`,
+  )
+}
+
+/** Stands for any entry that a directory does not have yet. */
+const newEntry = '.diseq-new-entry'
+
+/** Whether the user can make a path lead to another file, or has made a symlink on the way. Each directory is checked before
+ *  its entry, so nothing that has passed can change afterwards. */
+export function canExchange(given: string, user: Owner, links = 0): boolean {
+  // Not `resolve`, which would skip the symlink in `link/..`.
+  const path = isAbsolute(given) ? given : `${process.cwd()}/${given}`
+  const directory = dirname(path)
+  if (directory === path) return false
+  if (links > linksMax || canExchange(directory, user, links)) return true
+  const entry = quietly(() => lstatSync(path.replace(/\/+$/, '')))
+  const parent = quietly(() => statSync(directory))
+  if (parent === undefined) return false
+  // In a sticky directory such as /tmp, users can replace only their own entries.
+  const isKept = parent.mode & 0o1000 && entry !== undefined && entry.uid !== user.uid
+  if (parent.uid === user.uid || (!isKept && isWritable(directory, parent.mode, user))) return true
+  if (entry?.isSymbolicLink() !== true) return false
+  const target = readlinkSync(path.replace(/\/+$/, ''))
+  return (
+    entry.uid === user.uid ||
+    canExchange(isAbsolute(target) ? target : `${directory}/${target}`, user, links + 1)
+  )
+}
+
+/** The kernel's answers, because a restore asks for each of a million files. */
+const groupWritable = new Map<string, boolean>()
+
+/** An ACL that lets a user write sets the group's bit. */
+function isWritable(directory: string, mode: number, user: Owner): boolean {
+  if (mode & 0o002 || !(mode & 0o020)) return Boolean(mode & 0o002)
+  const key = `${user.uid} ${mode} ${directory}`
+  const answer = groupWritable.get(key) ?? tryAs(user, 'W_OK', directory) !== undefined
+  groupWritable.set(key, answer)
+  return answer
+}
+
+/** Whether the user can redirect a directory, or the paths in it. Root then must not work there. */
+export function canInterfere(directory: string, user: Owner): boolean {
+  if (canExchange(`${directory}/${newEntry}`, user)) return true
+  const entries = quietly(() => readdirSync(directory, { withFileTypes: true })) ?? []
+  return entries.some((entry) => !entry.isFile() && lstatSync(`${directory}/${entry.name}`).uid === user.uid)
+}
+
+/** The only files that root writes because a home's settings name them. The name must be that of an accounts file, because
+ *  root's backup job loads the environment files in this directory. */
+export function isSharedAccountsName(path: string): boolean {
+  return path === resolve(path) && /^\/etc\/diseq\/.*\.(ya?ml|json)$/.test(path)
+}
+
+export function isSharedAccountsFile(path: string, user: Owner): boolean {
+  return isSharedAccountsName(path) && !canExchange(path, user)
+}
+
+/** Creates the top of a missing directory in one such as /tmp, so that no other user can take its name. */
+export function claimDirectory(path: string, user: Owner): void {
+  const top = [...parentsOf(resolve(path)), resolve(path)].find((each) => !quietly(() => lstatSync(each)))
+  if (top === undefined || canExchange(dirname(top), user)) return
+  const { uid, mode } = statSync(dirname(top))
+  if (mode & 0o1000 && uid !== user.uid) quietly(() => mkdirSync(top, top === resolve(path) ? 0o700 : 0o755))
+}
+
+/** Lets root read only what the owner could, and the paths that root has chosen, with everything below them.
+ *  @returns the function that ends this. */
+export function restrictRoot(owner: Owner, chosen: readonly string[]): () => void {
+  const isChosen = (path: string) =>
+    chosen.some((each) => `${resolve(path)}/`.startsWith(`${resolve(each)}/`))
+  return restrictReads({ owner, isRoots: (path) => isChosen(path) && !canExchange(path, owner) })
+}
