@@ -308,7 +308,8 @@ function accountsTarget(restoring: Restoring): { path?: string; wanted?: string 
   // Whoever owns the backup may have changed its config.yaml, too.
   const user = restoring.owner ?? statSync(directory)
   const isForUser = process.geteuid?.() === 0 && user.uid !== 0
-  if (isForUser ? isSharedAccountsFile(path, user) : !allows(path, constants.F_OK) && canCreate(path)) return { path }
+  if (isForUser ? isSharedAccountsFile(path, user) : !allows(path, constants.F_OK) && canCreate(path))
+    return { path }
   if (leavesSharedAccounts && isSharedAccountsName(path)) return { wanted: path }
   return { path: resolve(homePaths(home).accounts), wanted: path }
 }

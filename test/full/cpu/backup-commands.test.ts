@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import fs, {
   appendFileSync,
-  chownSync,
+  chmodSync,
   cpSync,
   existsSync,
   lstatSync,
@@ -16,7 +17,7 @@ import fs, {
   writeFileSync,
 } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { backUp } from '../../../src/home/backup/backup.ts'
 import { contentsText, hashFiles, verifiedContents } from '../../../src/home/backup/contents.ts'

@@ -37,7 +37,11 @@ const baseHttpPort = await freePorts(2)
 /** A command drops root for good, so it needs a process of its own. */
 async function diseq(args: readonly string[], { env = {}, cwd = '/' } = {}) {
   const options = { cwd, env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' } as const
-  const { status, stdout, stderr } = spawnSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], options)
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    [join(root, 'dist/cli/main.js'), ...args],
+    options,
+  )
   return { code: status, out: stdout, err: stderr }
 }
 
@@ -148,7 +152,10 @@ test('root uses the files that it names in its own directory', { skip }, async (
   const { folder, home, ofRoot } = aHome(t)
   const passphraseFile = join(ofRoot, 'secret')
   const run = async (...args: string[]) => {
-    const { code, err } = await diseq(args, { cwd: ofRoot, env: { DISEQ_HOME: home, DISEQ_PASSPHRASE_FILE: passphraseFile } })
+    const { code, err } = await diseq(args, {
+      cwd: ofRoot,
+      env: { DISEQ_HOME: home, DISEQ_PASSPHRASE_FILE: passphraseFile },
+    })
     assert.equal(code, 0, err)
   }
   renameSync(join(home, 'genesis.json'), join(ofRoot, 'genesis.json'))
@@ -181,7 +188,9 @@ test('a home that its owner cannot reach is refused, with the command that moves
   assert.match(await succeeds('check', '--home', join(folder, 'moved')), /OK: verified up to block 2/)
 })
 
-test("root's backup links the database's files, and its restore gives all to the owner", { skip }, async (t) => {
+test("root's backup links the database's files, and its restore gives all to the owner", {
+  skip,
+}, async (t) => {
   const { home, ofRoot } = aHome(t)
   const copy = await aBackup(ofRoot, home)
   assert.equal(statSync(join(copy, 'backup.json')).uid, 0)
@@ -190,7 +199,10 @@ test("root's backup links the database's files, and its restore gives all to the
   execFileSync('chown', ['-R', `${uid}:${uid}`, home])
   await succeeds('restore', copy, '--home', home)
   assertAllBelongTo(uid, home)
-  assert.deepEqual(readdirSync(home).filter((name) => name.startsWith('database')), ['database'])
+  assert.deepEqual(
+    readdirSync(home).filter((name) => name.startsWith('database')),
+    ['database'],
+  )
   assert.deepEqual(hashesIn(copy), before)
   assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
   await refuses(/it has a database/, 'restore', copy, '--home', home)
@@ -200,7 +212,9 @@ test("root's backup links the database's files, and its restore gives all to the
   assert.equal(statSync(join(copy, 'database', table)).ino, statSync(join(home, 'database', table)).ino)
 })
 
-test("a restore follows no symlink of the owner, in the home or in that user's backup", { skip }, async (t) => {
+test("a restore follows no symlink of the owner, in the home or in that user's backup", {
+  skip,
+}, async (t) => {
   const { folder, home, ofRoot, plant } = aHome(t)
   const copy = await aBackup(folder, home)
   plant('checkpoint.json', join(ofRoot, 'new'))
@@ -393,7 +407,8 @@ test("root reads a file in the owner's directory only if that user could", { ski
   const { home, ofRoot, secretFile, plant } = aHome(t)
   const node = `http://127.0.0.1:${await freePorts(1)}`
   const errorOf = async (name: string) =>
-    (await diseq(['status', '--node', node, '--token-file', join(home, name)], { env: { DISEQ_HOME: home } })).err
+    (await diseq(['status', '--node', node, '--token-file', join(home, name)], { env: { DISEQ_HOME: home } }))
+      .err
   writeFileSync(join(home, 'token'), secret)
   chmodSync(join(home, 'token'), 0o644)
   assert.match(await errorOf('token'), /unreachable/)
@@ -420,7 +435,10 @@ test('root edits and restores an accounts file in /etc/diseq', { skip }, async (
   await succeeds('restore', join(folder, 'copy'), '--home', home)
   assert.match(readFileSync(path, 'utf8'), /one:.*two:/s)
   const { uid: owner, gid, mode } = statSync(path)
-  assert.deepEqual([owner, gid, mode & 0o777, existsSync(join(home, 'accounts.yaml'))], [0, uid, 0o640, false])
+  assert.deepEqual(
+    [owner, gid, mode & 0o777, existsSync(join(home, 'accounts.yaml'))],
+    [0, uid, 0o640, false],
+  )
   assertAllBelongTo(uid, home)
 })
 

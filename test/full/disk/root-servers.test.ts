@@ -69,45 +69,45 @@ function aServer(t: TestContext) {
   return { home, ofRoot, start }
 }
 
-  test('a node that root starts cannot become root again, and follows no later symlink', {
-    skip,
-  }, async (t) => {
-    const { home, ofRoot, start } = aServer(t)
-    const node = start('start', '--http', '127.0.0.1:8080')
-    await node.waitForOutput(/Running: HTTP at/)
-    assertDropped(node.process.pid)
-    const inside = [
-      '--net',
-      '--target',
-      String(node.process.pid),
-      process.execPath,
-      join(root, 'dist/cli/main.js'),
-    ]
-    const send = ['send', '--node', 'http://127.0.0.1:8080', '--namespace', 'a', '--wait', 'hello']
-    assert.equal((await runProgram(t, 'nsenter', [...inside, ...send])).code, 0)
-    assert.doesNotMatch(node.output, /libsodium/)
+test('a node that root starts cannot become root again, and follows no later symlink', {
+  skip,
+}, async (t) => {
+  const { home, ofRoot, start } = aServer(t)
+  const node = start('start', '--http', '127.0.0.1:8080')
+  await node.waitForOutput(/Running: HTTP at/)
+  assertDropped(node.process.pid)
+  const inside = [
+    '--net',
+    '--target',
+    String(node.process.pid),
+    process.execPath,
+    join(root, 'dist/cli/main.js'),
+  ]
+  const send = ['send', '--node', 'http://127.0.0.1:8080', '--namespace', 'a', '--wait', 'hello']
+  assert.equal((await runProgram(t, 'nsenter', [...inside, ...send])).code, 0)
+  assert.doesNotMatch(node.output, /libsodium/)
 
-    symlinkSync(join(ofRoot, 'new'), join(home, 'node.heapsnapshot.part'))
-    writeFileSync(join(home, 'node.heap-wanted'), 'force\n')
-    await waitFor('the node has tried', () => /could not write the heap snapshot/.test(node.output))
-    assert.equal(await node.stop(), 0)
-    assert.equal(existsSync(join(ofRoot, 'new')), false)
-    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
-      assert.equal(statSync(join(home, name)).uid, uid, name)
-  })
+  symlinkSync(join(ofRoot, 'new'), join(home, 'node.heapsnapshot.part'))
+  writeFileSync(join(home, 'node.heap-wanted'), 'force\n')
+  await waitFor('the node has tried', () => /could not write the heap snapshot/.test(node.output))
+  assert.equal(await node.stop(), 0)
+  assert.equal(existsSync(join(ofRoot, 'new')), false)
+  for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
+    assert.equal(statSync(join(home, name)).uid, uid, name)
+})
 
-  test('a signer that root starts cannot become root again', { skip }, async (t) => {
-    const { home, start } = aServer(t)
-    // The second start replaces the first one's socket.
-    for (const _ of [1, 2]) {
-      const signer = start('signer', '--listen', '127.0.0.1:7000', '--node', '1'.repeat(64))
-      await signer.waitForOutput(/Running: listening for nodes at \S+signer.sock and /)
-      assertDropped(signer.process.pid)
-      for (const name of ['signer.sock', 'signing-record.lock'])
-        assert.equal(statSync(join(home, name)).uid, uid)
-      assert.equal(await signer.stop(), 0)
-    }
-  })
+test('a signer that root starts cannot become root again', { skip }, async (t) => {
+  const { home, start } = aServer(t)
+  // The second start replaces the first one's socket.
+  for (const _ of [1, 2]) {
+    const signer = start('signer', '--listen', '127.0.0.1:7000', '--node', '1'.repeat(64))
+    await signer.waitForOutput(/Running: listening for nodes at \S+signer.sock and /)
+    assertDropped(signer.process.pid)
+    for (const name of ['signer.sock', 'signing-record.lock'])
+      assert.equal(statSync(join(home, name)).uid, uid)
+    assert.equal(await signer.stop(), 0)
+  }
+})
 
 test('a server that root starts says how to get a privileged port', { skip }, async (t) => {
   const { start } = aServer(t)
