@@ -111,7 +111,7 @@ export function tryAs(user: Owner, right: 'R_OK' | 'W_OK' | 'X_OK', path: string
     const { dev, ino } = right === 'R_OK'
       ? fs.fstatSync(fs.openSync(path, fs.constants.O_NONBLOCK), options)
       : fs.statSync(path, options)
-    fs.writeSync(1, dev + ' ' + ino)`
+    process.stdout.write(dev + ' ' + ino)`
   const args = ['--disable-sigusr1', '--eval', script, JSON.stringify([user, right, path])]
   const { status, stdout, stderr, error } = spawnSync(process.execPath, args, { env: {}, encoding: 'utf8' })
   if (status === 0) return stdout
