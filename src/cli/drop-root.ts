@@ -34,7 +34,7 @@ const fileNames = {
 
 /** The files that a client's command writes, or writes beside, by the command's name. */
 const outputsOf: Readonly<Record<string, readonly string[]>> = {
-  follow: ['cursor', 'checkpoint', 'evidence'],
+  follow: ['cursor', 'checkpoint'],
   import: ['file', 'state'],
 }
 
@@ -77,9 +77,8 @@ export function restrictRootFor(command: Command, { env, ownsProcess = false }: 
 export async function dropRootFor(command: Command): Promise<void> {
   if (pending === undefined || mixedCommands.includes(pending.group)) return
   const { owner, group } = pending
-  const named = (outputsOf[group] ?? []).filter((name) => command.getOptionValueSource(name) !== 'default')
-  if (worksOnHome(command) || pathsIn(command, named).some((path) => canExchange(path, owner)))
-    await dropRoot()
+  const outputs = pathsIn(command, outputsOf[group] ?? [])
+  if (worksOnHome(command) || outputs.some((path) => canExchange(path, owner))) await dropRoot()
 }
 
 /** Call before writing in a directory that root has named. Becomes the home's owner if that user can interfere there. */

@@ -1,4 +1,5 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
+import { dirname } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import {
   Client,
@@ -23,6 +24,7 @@ import {
   noteIdleOptions,
   timeOrDateOption,
 } from '../command.ts'
+import { prepareOutput } from '../drop-root.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatText, formatTime } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -167,6 +169,7 @@ async function follow(options: Options, context: Context): Promise<void> {
       : printMessages(bounded, roots, reader))
   } catch (error) {
     if (error instanceof ForkError) {
+      await prepareOutput(dirname(options.evidence))
       replaceFileSync(options.evidence, `${JSON.stringify(error.evidence)}\n`)
       throw new Failure(
         `${error.message}: ${options.evidence} (inspect it with "diseq verify"); stopped following`,

@@ -1,6 +1,6 @@
 // The incoming validators of the change requests that this node's validator has signed (protocol C10). The signature is
 // the authority, so it does not matter where the voting key is. A lost or damaged file admits nobody.
-import { readFileSync } from 'node:fs'
+import { readAllowed } from '../../storage/owner-reads.ts'
 import { decodeSetRequest, maxValidators } from '../../codec/index.ts'
 import { sha256Hex, signingInput, verifySignature } from '../../crypto/native/index.ts'
 import { whyInvalid } from '../../membership/current-set.ts'
@@ -119,7 +119,7 @@ export class IncomingValidators {
 
 function read(path: string): Incoming[] {
   try {
-    return (JSON.parse(readFileSync(path, 'utf8')) as Incoming[]).filter(
+    return (JSON.parse(readAllowed(path).toString()) as Incoming[]).filter(
       ({ peerId, name, number, until }) =>
         typeof peerId === 'string' && typeof name === 'string' && [number, until].every(Number.isSafeInteger),
     )
