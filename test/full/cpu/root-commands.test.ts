@@ -159,6 +159,7 @@ test('root uses the files that it names in its own directory', { skip }, async (
     assert.equal(code, 0, err)
   }
   renameSync(join(home, 'genesis.json'), join(ofRoot, 'genesis.json'))
+  rmSync(join(home, 'config.yaml'))
   await run('init', '--genesis', 'genesis.json')
   await run('keys', '--encrypt')
   await run('accounts', 'add', 'app')
