@@ -1,8 +1,9 @@
 // `inspect` and `check` leave a home as usable as they found it, and read one that they cannot write.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { lstatSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, lstatSync, readdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { commandFile } from '../../support/command.ts'
 import { TestNetwork } from '../../support/processes.ts'
@@ -43,6 +44,8 @@ test('the offline commands', async (t) => {
 
   const skip = process.geteuid?.() !== 0 && 'needs root'
   await t.test('give the files that root creates to the home’s owner, and no others', { skip }, async () => {
+    for (let path = dirname(home); path.startsWith(`${tmpdir()}/`); path = dirname(path))
+      chmodSync(path, 0o755)
     execFileSync('chown', ['-R', '1234:1234', home])
     execFileSync('chown', ['0', join(home, 'config.yaml')])
     for (const args of [['inspect'], ['check'], ['signing', 'resume']]) {
