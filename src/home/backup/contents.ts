@@ -4,9 +4,10 @@
 // database.files  a line for each file of the database: its name, size, modification time and inode. The files have their
 //                 own checksums, which the backup has verified unless the last two fields are missing
 import { createHash } from 'node:crypto'
-import { createReadStream, lstatSync, readFileSync, statSync } from 'node:fs'
+import { createReadStream, lstatSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { isIoError } from '../../storage/errors.ts'
+import { openToRead, readAllowed } from '../../storage/owner-reads.ts'
 import { exists } from '../../storage/whole-file.ts'
 import { isJson } from '../../util/json.ts'
 import { HomeError } from '../home-error.ts'
@@ -70,7 +71,7 @@ export function incomplete(directory: string, fault: string): HomeError {
 /** Undefined if the directory has no valid backup.json. */
 export function contentsIn(directory: string): Contents | undefined {
   const path = join(directory, contentsName)
-  const text = exists(path) ? readFileSync(path, 'utf8') : ''
+  const text = exists(path) ? readAllowed(path).toString() : ''
   const { checksum, ...contents } = (isJson(text) && JSON.parse(text)) || {}
   return contents.type === backupType && checksum === checksumOf(contents) ? contents : undefined
 }
@@ -101,7 +102,8 @@ export async function hashFiles(directory: string): Promise<Record<string, strin
   for (const name of [...fileNames, ...retiredKeyNames(directory)]) {
     if (lstatSync(join(directory, name), { throwIfNoEntry: false })?.isFile() !== true) continue
     const hash = createHash('sha256')
-    for await (const chunk of createReadStream(join(directory, name))) hash.update(chunk)
+    for await (const chunk of createReadStream('', { fd: openToRead(join(directory, name)) }))
+      hash.update(chunk)
     files[name] = hash.digest('hex')
   }
   return files

@@ -22,6 +22,7 @@ import {
   shareFile,
   unsharedName,
 } from '../../storage/index.ts'
+import { openToRead } from '../../storage/owner-reads.ts'
 import { syncDirectory } from '../../storage/whole-file.ts'
 import type { Genesis } from '../../types/index.ts'
 import { errorMessage } from '../../util/errors.ts'
@@ -96,7 +97,7 @@ function mayLink({ uid, mode, nlink }: Stats, owner: Owner | undefined): boolean
 export async function* listedFiles(
   directory: string,
 ): AsyncGenerator<{ name: string; path: string; stats: Stats }, void> {
-  const input = createReadStream(join(directory, listName))
+  const input = createReadStream('', { fd: openToRead(join(directory, listName)) })
   try {
     for await (const line of createInterface({ input })) {
       const [name = '', size] = line.split(' ')
