@@ -249,7 +249,7 @@ export function removeDraftsOf(name: string): void {
 function writeDraft(draft: string, bytes: Uint8Array, mode: number): void {
   const file = openSync(draft, 'w', mode)
   try {
-    for (let written = 0; written < bytes.length; ) written += writeSync(file, bytes, written)
+    for (let written = 0; written < bytes.length;) written += writeSync(file, bytes, written)
     fsyncSync(file)
   } finally {
     closeSync(file)

@@ -132,7 +132,7 @@ export class LiveFiles {
   }
 
   #readManifest(descriptor: number): void {
-    for (let lengthBytes = windowBytes, isAtEnd = false; !isAtEnd; ) {
+    for (let lengthBytes = windowBytes, isAtEnd = false; !isAtEnd;) {
       const { name, sizeBytes: from } = this.manifest
       const start = from - (from % blockBytes)
       const bytes = readAt(descriptor, start, Math.min(start + lengthBytes, fstatSync(descriptor).size))
