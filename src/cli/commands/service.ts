@@ -97,12 +97,12 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
       const { env, print } = terminal
       return runScheduledBackup({ system, env, home, directory, others, print, explain: lineOf })
     })
-  service
-    .command('changes', { hidden: true })
-    .description(
-      'the job of diseq-changes.service: start a backup if the keys, accounts or settings have changed',
-    )
-    .action(() => startBackupIfDue(system, terminal.env.STATE_DIRECTORY ?? ''))
+  newCommand(
+    service,
+    'changes',
+    'the job of diseq-changes.service: start a backup if the keys, accounts or settings have changed',
+    { hidden: true },
+  ).action(() => startBackupIfDue(system, terminal.env.STATE_DIRECTORY ?? ''))
 }
 
 function serviceHomeOption(): Option {
