@@ -476,7 +476,7 @@ def replicate(
         raise TypeError('expected replicate(client, db, ...), with a diseq client and an sqlite3 connection')
     # Checks the arguments before the database is changed.
     client.consume(namespaces=namespaces)
-    first_version = 0 if strict or version == 0 else 1
+    first_version = 0 if strict else 1
     program = Program(apply, init, owner, first_version if version is None else version)
     application = Application(list(namespaces), program, open, first, last, first_version)
     _check(application, strict)
@@ -492,7 +492,7 @@ def replicate(
 
 
 def _check(application: Application, strict: object) -> None:
-    _, (apply, init, owner, version), open_own, first, last, _ = application
+    _, (apply, init, owner, version), open_own, first, last, first_version = application
     for name, rule in {
         'apply': False if apply is None else apply,
         'init': init,
@@ -510,5 +510,7 @@ def _check(application: Application, strict: object) -> None:
             'strict: every replica is strict now, which can change results; stop every member at one block with the '
             'argument last, and then restart all with strict=True'
         )
-    if type(version) is not int or version < 0:
-        raise ValueError('version: expected the highest version of the rules that this program knows')
+    if type(version) is not int or version < first_version:
+        raise ValueError(
+            'version: expected the highest version of the rules that this program knows; 0 needs strict=True'
+        )

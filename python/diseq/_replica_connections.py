@@ -176,8 +176,11 @@ def _detected_types(db: sqlite3.Connection) -> int:
     import sqlite3
 
     sqlite3.register_converter('diseq_probe', lambda _: True)
+    (query_only,) = row_of(db, 'PRAGMA query_only')
     with snapshot(db):
+        row_of(db, 'PRAGMA query_only = OFF')
         row_of(db, 'CREATE TEMP TABLE diseq_probe (value diseq_probe DEFAULT 0)')
         row_of(db, 'INSERT INTO temp.diseq_probe DEFAULT VALUES')
         by_type, by_name = row_of(db, 'SELECT value, 0 AS "value [diseq_probe]" FROM temp.diseq_probe')
+    row_of(db, f'PRAGMA query_only = {query_only}')
     return int(by_type * sqlite3.PARSE_DECLTYPES + by_name * sqlite3.PARSE_COLNAMES)

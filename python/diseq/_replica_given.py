@@ -22,7 +22,8 @@ _USES_GIVEN = (
 )
 # Watching slows every call, so a page of this size is watched only if somebody is using the connection.
 _BACKLOG_MESSAGES = 100
-_EXECUTING = {'execute', 'executemany', 'executescript'}
+# A profile function misses a call from C, as by `functools.partial`, but sees the program fetch its rows.
+_QUERYING = {'execute', 'executemany', 'executescript', 'fetchone', 'fetchmany', 'fetchall'}
 
 
 class UnwatchedUseError(Exception):
@@ -32,8 +33,8 @@ class UnwatchedUseError(Exception):
 class GivenConnection:
     def __init__(self, given: sqlite3.Connection, own: sqlite3.Connection) -> None:
         self._given, self._is_own, self._is_in_use = given, given is own, False
-        # In CPython, a connection has an `lru_cache` of statements, which counts their executions. Without one,
-        # every page is watched.
+        # CPython's `lru_cache` of a connection's statements counts their executions. It is not a public interface, so
+        # without it, every page is watched.
         self._count = next((each.cache_info for each in gc.get_referents(given) if hasattr(each, 'cache_info')), None)
 
     @contextmanager
@@ -67,19 +68,15 @@ class GivenConnection:
 
         def watch(_: object, event: str, function: Any) -> None:
             nonlocal is_used
-            if event == 'c_call' and function.__name__ in _EXECUTING:
+            if event == 'c_call' and function.__name__ in _QUERYING:
                 receiver = function.__self__
                 is_used |= receiver is given or getattr(receiver, 'connection', None) is given
 
-        previous: Any = sys.getprofile()
+        previous = sys.getprofile()
         sys.setprofile(watch)
         try:
             yield
         finally:
-            # cProfile's is not a function.
-            if hasattr(previous, 'enable'):
-                previous.enable()
-            else:
-                sys.setprofile(previous)
+            sys.setprofile(previous)
             if is_used:
                 raise bad_database(_USES_GIVEN)

@@ -35,6 +35,12 @@ Apply = Callable[['sqlite3.Connection', Entry], Outcome]
 Init = Callable[['sqlite3.Connection'], object]
 Owner = Callable[['sqlite3.Connection', str], str | None]
 
+_LACKS_OWNERS = (
+    'the database has applied a request without the argument owner, so it could apply that key again after a rotation; '
+    "rebuild into a new file, or start from another member's snapshot. "
+    'If no member has ever called submit, run UPDATE diseq_state SET lacks_owners = 0 instead'
+)
+
 
 class Program(NamedTuple):
     """The arguments of `replicate` that decide what the tables hold."""
@@ -60,6 +66,8 @@ class Rules:
     def running(self) -> Iterator[None]:
         """For a block that calls `init` or `outcome_of` in an open transaction. It first checks the database, as
         another process or a rollback has left it."""
+        if self._program.owner and row_of(self._db, 'SELECT 1 FROM diseq_state WHERE lacks_owners'):
+            raise bad_database(_LACKS_OWNERS)
         with self._strictness.guard():
             self._version = 0
             self.check()
@@ -92,6 +100,9 @@ class Rules:
         """Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next."""
         if not (self._version and entry.sender and (key_hash := key_hash_in(entry))):
             return self._apply(entry, entry.content)
+        # The tables move on, so a later `owner` cannot tell whose key this was.
+        if not self._program.owner:
+            row_of(self._db, 'UPDATE diseq_state SET lacks_owners = 1')
         content, request = (
             entry.content[HEADER_BYTES:],
             KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash),

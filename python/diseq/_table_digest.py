@@ -34,10 +34,10 @@ def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -
 
 
 def digest_state(db: sqlite3.Connection) -> str:
-    """Adds what decides later results: the counters of AUTOINCREMENT, and version 0, at which requests mean something
-    else. `digest_tables` itself cannot cover them, because the audits in old logs must keep their outcomes."""
+    """Adds what decides later results: the counters of AUTOINCREMENT, and the version of the rules, unless it is 1.
+    `digest_tables` itself cannot cover them, because the audits in old logs must keep their outcomes."""
     counters = ['sqlite_sequence'] if has_table(db, 'sqlite_sequence') else []
-    rules = ['diseq_rules'] if row_of(db, 'SELECT 1 FROM diseq_rules WHERE version = 0') else []
+    rules = ['diseq_rules'] if row_of(db, 'SELECT 1 FROM diseq_rules WHERE version != 1') else []
     return _continued(digest_tables(db), db, counters + rules)
 
 

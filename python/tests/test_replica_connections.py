@@ -5,6 +5,7 @@ import sqlite3
 import threading
 import unittest
 from contextlib import closing, suppress
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -66,7 +67,7 @@ class Connections(ReplicaCase):
     def test_an_outer_query_is_refused_even_without_rows_on_an_earlier_cursor_and_in_a_backlog(self) -> None:
         for count in 1, 200:
             db = self.open(f'{self.file}{count}')
-            for execute in db.execute, db.cursor().execute:
+            for execute in db.execute, db.cursor().execute, partial(db.execute):
 
                 def apply(own: sqlite3.Connection, entry: Entry, execute: Any = execute, count: int = count) -> object:
                     return append(own, entry) == count and execute('SELECT 1 FROM lines').fetchall()
@@ -97,6 +98,12 @@ class Connections(ReplicaCase):
         db.row_factory, db.text_factory = sqlite3.Row, bytes
         replica = self.start(Log(), db, apply=apply)
         self.assertEqual([submit(replica, 'a', 'k') for _ in range(2)], [['61', 2]] * 2)
+
+    def test_the_programs_connection_may_refuse_writes(self) -> None:
+        db = self.open()
+        db.execute('PRAGMA query_only = ON')
+        self.assertEqual(submit(self.start(Log(), db), 'a', 'k'), 1)
+        self.assertEqual(db.execute('PRAGMA query_only').fetchall(), [(1,)])
 
     def test_a_connection_with_its_own_functions_needs_the_argument_open(self) -> None:
         def connect(**options: Any) -> sqlite3.Connection:

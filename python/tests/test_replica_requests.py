@@ -87,7 +87,7 @@ class Keys(ReplicaCase):
         self.assertRaisesRegex(TypeError, 'argument owner', submit, self.start(Log(), owner=None), 'a', 'k')
         self.assertRaisesRegex(TypeError, 'argument owner', self.start, Log(), owner=None, version=1)
 
-    def test_stop_a_replica_without_owner_if_they_write_and_it_resumes_with_one(self) -> None:
+    def test_stop_a_replica_without_owner_if_they_write(self) -> None:
         def apply(db: Any, entry: diseq.Entry) -> object:
             return 'outsider' if entry.sender == outsider.public_key else append(db, entry)
 
@@ -97,8 +97,22 @@ class Keys(ReplicaCase):
             error = self.assert_fails('outdated', self.start(log, apply=apply, owner=None).join)
         self.assertRegex(str(error), 'message 3 .* needs the argument owner')
         self.assertEqual(self.column(), 'a')
-        self.start(log, apply=apply, owner=lambda *_: 'acme').caught_up()
-        self.assertEqual(self.column(), 'a pay')
+
+    def test_that_a_replica_has_passed_without_owner_keep_it_from_resuming_with_one(self) -> None:
+        def apply(db: Any, entry: diseq.Entry) -> object:
+            return 'over the limit' if entry.height == 1 else append(db, entry)
+
+        def stopped(log: Log, file: str) -> Any:
+            for sender in SENDER, diseq.Sender():
+                log.add(log.sign(keyed('k', 'pay'), sender))
+            with self.assertLogs('diseq'):
+                self.assert_fails('outdated', self.start(log, self.open(file), apply=apply, owner=None).join)
+            return lambda: self.start(log, self.open(file), apply=apply, owner=lambda *_: 'acme').caught_up()
+
+        stopped(Log(''), self.file)()
+        self.assertEqual(self.column(), 'pay')
+        error = self.assert_fails('bad-database', stopped(Log(), f'{self.file}2'))
+        self.assertIn('without the argument owner', str(error))
 
     def test_may_still_be_applied_after_a_refusal_of_their_size(self) -> None:
         log = Log()
@@ -130,7 +144,7 @@ class Versions(ReplicaCase):
                     log.add(*Log(block).blocks[0])
                 self.assertEqual(self.assert_fails('outdated', replica.join).entry.number, 3)
 
-    def test_version_0_and_the_counters_are_part_of_the_digest_of_the_tables(self) -> None:
+    def test_the_version_and_the_counters_are_part_of_the_digest_of_the_tables(self) -> None:
         def init(db: Any) -> None:
             db.execute('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
             db.execute('INSERT INTO lines DEFAULT VALUES')
@@ -138,6 +152,16 @@ class Versions(ReplicaCase):
 
         both = [self.start(Log(), self.open(':memory:'), init=init, strict=strict) for strict in [None, True]]
         self.assertEqual([each.digest()['tables'] for each in both], TABLES['counters']['digests'])
+        db = self.open(':memory:')
+        raised = self.start(Log(), db, init=init, version=2)
+        with raised.lock:
+            db.execute('UPDATE diseq_rules SET version = 2')
+            db.commit()
+        self.assertNotIn(raised.digest()['tables'], TABLES['counters']['digests'])
+
+    def test_version_0_does_not_stand_in_for_strict_which_an_earlier_database_needs(self) -> None:
+        self.assertRaisesRegex(ValueError, 'version: .* strict=True', self.start, Log(), version=0)
+        self.start(Log(), version=0, strict=True)
 
     def test_submit_refuses_new_keys_at_version_0(self) -> None:
         log = Log('a')

@@ -39,9 +39,10 @@ export function withPortableBindings<Db extends SqliteDatabase>(db: Db, { onSql,
     onSql(sql)
     return execute(sql)
   }
+  const compile = db.prepare.bind(db)
   const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
     onSql(args[0])
-    const statement = db.prepare(...args) as unknown as Record<string, Method | undefined>
+    const statement = compile(...args) as unknown as Record<string, Method | undefined>
     for (const name of bindingMethods) {
       const method = statement[name]
       if (method) statement[name] = converters.get(method) ?? converterOf(method)
@@ -52,12 +53,18 @@ export function withPortableBindings<Db extends SqliteDatabase>(db: Db, { onSql,
     get(_, name) {
       if (name === 'prepare') return prepare
       if (name === 'exec') return exec
+      if (name === 'createTagStore') return refuseTagStore
       onSql(String(name))
       const value: unknown = Reflect.get(db, name)
       // Native methods refuse a proxy as their receiver.
       return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
     },
   })
+}
+
+/** Converting its parameters would silently change the results of earlier releases. */
+function refuseTagStore(): never {
+  throw new TypeError('a tag store binds integers as REAL, unlike other drivers; use prepare')
 }
 
 /** An argument is a value, a list of values, or named values. */

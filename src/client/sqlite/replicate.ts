@@ -75,12 +75,14 @@ export function replicate<Db extends SqliteDatabase, Result = Outcome>(
     throw new TypeError(
       'strict: every replica is strict now, which can change results; stop every member at one block with the option to, and then restart all with strict: true',
     )
-  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
-    throw new RangeError('version: expected the highest version of the rules that this program knows')
+  const firstVersion = strict ? 0 : 1
+  if (version !== undefined && !(Number.isSafeInteger(version) && version >= firstVersion))
+    throw new RangeError(
+      'version: expected the highest version of the rules that this program knows; 0 needs strict: true',
+    )
   if (version && owner === undefined) throw missingOwner('version')
-  const firstVersion = strict || version === 0 ? 0 : 1
-  const program = { apply, init, owner, version: version ?? firstVersion } as Program
-  const store = new Store(db, { ...program, open, subject, from, to, firstVersion })
+  const program = { apply, init, owner, version: version ?? firstVersion, firstVersion } as Program
+  const store = new Store(db, { ...program, open, subject, from, to })
   const settings = { namespaces: [...namespaces], from, to, hasOwner: owner !== undefined }
   return new Replica<Result>(diseq, store, settings) as ReplicaOf<Result>
 }

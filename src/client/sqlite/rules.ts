@@ -17,7 +17,14 @@ export interface Program {
   readonly owner: ((db: SqliteDatabase, sender: string) => unknown) | undefined
   /** The highest version that it knows. */
   readonly version: number
+  /** The version of a new database. */
+  readonly firstVersion: number
 }
+
+const lacksOwners =
+  'the database has applied a request without the option owner, so it could apply that key again after a rotation; ' +
+  "rebuild into a new file, or start from another member's snapshot. " +
+  'If no member has ever called submit, run UPDATE diseq_state SET lacks_owners = 0 instead'
 
 export class Rules {
   readonly #sql: Sql
@@ -39,6 +46,8 @@ export class Rules {
         this.#hasDeniedWrite ||= Object(error).message === 'attempt to write a readonly database'
       },
     })
+    // The rules may bypass their argument, as an ORM does. The logs of earlier applications depend on the driver's way.
+    if (isShared && program.firstVersion > 0) sql.db.prepare = this.#view.prepare
   }
 
   /** Runs work that calls `init` or `outcomeOf`, in an open transaction. */
@@ -49,6 +58,8 @@ export class Rules {
 
   /** Checks the database as another process, or a rollback, has left it. @throws as `check` */
   requireKnown(): void {
+    if (this.#program.owner && this.#sql.row('SELECT 1 FROM diseq_state WHERE lacks_owners'))
+      throw badDatabase(lacksOwners)
     this.#version = 0
     this.check()
   }
@@ -81,6 +92,8 @@ export class Rules {
   outcomeOf(entry: Entry): string {
     const keyHash = this.#version > 0 ? keyHashIn(entry) : undefined
     if (keyHash === undefined) return this.#apply(entry, entry.content)
+    // The tables move on, so a later `owner` cannot tell whose key this was.
+    if (!this.#program.owner) this.#sql.prepared('UPDATE diseq_state SET lacks_owners = 1').run()
     const [sender, content] = [entry.sender as string, entry.content.subarray(headerBytes)]
     const request = { sender, owner: this.ownerOf(sender), keyHash }
     const own = { requestHash: hashOfRequest(entry.namespace, content), number: entry.number }

@@ -22,8 +22,6 @@ interface Application extends Program {
   readonly subject: Subject
   readonly from: number
   readonly to: number
-  /** The version of a new database. */
-  readonly firstVersion: number
 }
 
 interface PageEnd {

@@ -58,7 +58,7 @@ export class Strictness {
 
   /** Reading all settings costs more than most rules, so it starts with the first text that could change one. */
   notice(text: string): void {
-    this.#mayConfigure ||= /\b(pragma|attach|temp|temporary|createTagStore)\b/i.test(text)
+    this.#mayConfigure ||= /\b(pragma|attach|temp|temporary)\b/i.test(text)
   }
 
   /** Call after each message, because a later one may undo the problem. @throws ReplicaError `bad-database` */

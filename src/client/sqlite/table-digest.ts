@@ -20,11 +20,11 @@ export function digestTables(db: SqliteDatabase, tables?: readonly string[]): st
   return continued('0'.repeat(64), sql, wanted)
 }
 
-/** Adds what decides later results: the counters of AUTOINCREMENT, and version 0, at which requests mean something else.
+/** Adds what decides later results: the counters of AUTOINCREMENT, and the version of the rules, unless it is 1.
  *  `digestTables` itself cannot cover them, because the audits in old logs must keep their outcomes. */
 export function digestState(sql: Sql): string {
   const counters = sql.has('sqlite_sequence') ? ['sqlite_sequence'] : []
-  const rules = sql.row('SELECT 1 FROM diseq_rules WHERE version = 0') ? ['diseq_rules'] : []
+  const rules = sql.row('SELECT 1 FROM diseq_rules WHERE version != 1') ? ['diseq_rules'] : []
   return continued(digestTables(sql.db), sql, [...counters, ...rules])
 }
 

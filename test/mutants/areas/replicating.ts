@@ -125,6 +125,11 @@ export default [
     killedBy: 'a replica without owner stops before a request that writes',
   },
   {
+    name: 'key-without-owner-forgotten',
+    patch: { file: 'client/sqlite/rules.ts', from: 'SET lacks_owners = 1', to: 'SET lacks_owners = 0' },
+    killedBy: 'a replica resumes with owner only if it has passed no request without it',
+  },
+  {
     name: 'header-read-at-version-0',
     patch: { file: 'client/sqlite/rules.ts', from: 'this.#version > 0 ?', to: 'true ?' },
     killedBy: 'only from version 1',

@@ -264,19 +264,21 @@ test('replicas with equal outcomes are equal only if their tables are, and say i
   assert.deepEqual(Object.keys(own.replica.digest(1)), ['number', 'digest'])
 })
 
-test('replicas with equal rows are not equal if their counters differ, or only one is at version 0', async (t) => {
+test('replicas with equal rows are not equal if their counters differ, or the versions of their rules', async (t) => {
   const init = (db: DatabaseSync) => db.exec('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
   const apply = (db: DatabaseSync) => db.exec('INSERT INTO lines DEFAULT VALUES; DELETE FROM lines')
   const log = logOf('a')
-  const all = [{}, {}, { apply: (db: DatabaseSync) => apply(db) ?? apply(db) }, { strict: true }].map(
-    (options) => start(t, log, ':memory:', { init, apply, ...options }),
+  const twice = (db: DatabaseSync) => apply(db) ?? apply(db)
+  const raising = (db: DatabaseSync) => apply(db) ?? db.exec('UPDATE diseq_rules SET version = 2')
+  const all = [{}, {}, { apply: twice }, { strict: true }, { apply: raising, version: 2 }].map((options) =>
+    start(t, log, ':memory:', { init, apply, ...options }),
   )
   await Promise.all(all.map(({ atTip }) => atTip()))
   const [own, ...others] = all.map(({ replica }) => replica)
   const found = await Promise.all(others.map((other) => own.compare((at) => other.digest(at))))
   assert.deepEqual(
     found.map(({ result }) => result),
-    ['equal', 'tables-differ', 'tables-differ'],
+    ['equal', 'tables-differ', 'tables-differ', 'tables-differ'],
   )
   assert.deepEqual([own.digest().tables, others[2].digest().tables], tables.counters.digests)
   // An audit in an old log keeps its outcome.

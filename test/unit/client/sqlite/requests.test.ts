@@ -173,7 +173,7 @@ test('submit and version need the option owner, which must return a name', async
   await assert.rejects(replica.join(), { code: 'apply-failed', message: /owner must return a string/ })
 })
 
-test('a replica without owner stops before a request that writes, even if its rules catch errors, and resumes with owner', async (t) => {
+test('a replica without owner stops before a request that writes, even if its rules catch errors', async (t) => {
   silence(t)
   const log = logOf('a')
   for (const sender of 'cab') log.add(await log.connect(sender).sign(keyed('k', 'pay')))
@@ -187,12 +187,29 @@ test('a replica without owner stops before a request that writes, even if its ru
     }
   }
   for (const apply of [forMembers, catching]) {
-    const file = aFile(t)
-    const { replica, lines } = start(t, log, file, { apply, owner: undefined })
+    const { replica, lines } = start(t, log, aFile(t), { apply, owner: undefined })
     await assert.rejects(replica.join(), { code: 'outdated', message: /message 3 .* needs the option owner/ })
     assert.deepEqual([lines(), replica.status.number], ['a', 2])
-    await start(t, log, file, { apply, owner }).atTip()
-    assert.equal(lines(), 'a pay')
+  }
+})
+
+test('a replica resumes with owner only if it has passed no request without it, because that key lacks its owner', async (t) => {
+  silence(t)
+  const apply = (db: DatabaseSync, entry: Entry) =>
+    entry.height === 1 ? 'over the limit' : append(db, entry)
+  for (const wasRejected of [false, true]) {
+    const [log, file] = [wasRejected ? logOf() : logOf(''), aFile(t)]
+    for (const sender of 'ab') log.add(await log.connect(sender).sign(keyed('k', 'pay')))
+    await assert.rejects(start(t, log, file, { apply, owner: undefined }).replica.join(), {
+      code: 'outdated',
+    })
+    const resume = () => start(t, log, file, { apply, owner })
+    if (wasRejected) assert.throws(resume, { code: 'bad-database', message: /without the option owner/ })
+    else {
+      const { atTip, lines } = resume()
+      await atTip()
+      assert.equal(lines(), 'pay')
+    }
   }
 })
 
@@ -225,6 +242,11 @@ test('a replica starts only at a version that it knows', (t) => {
   const init = (db: DatabaseSync) => db.exec('UPDATE diseq_rules SET version = 2')
   assert.throws(() => start(t, logOf(), ':memory:', { init }), { code: 'outdated' })
   start(t, logOf(), ':memory:', { init, version: 2 })
+})
+
+test('version 0 does not stand in for strict, which an earlier database needs', (t) => {
+  assert.throws(() => start(t, logOf(), ':memory:', { version: 0 }), /^RangeError: version: .* strict: true/)
+  start(t, logOf(), ':memory:', { version: 0, strict: true })
 })
 
 test('an outdated worker stops when another has raised the version of their database', async (t) => {

@@ -110,6 +110,24 @@ test('a replica binds values as Python does, and replaces NUL in text', async (t
   assert.deepEqual(await run(open(t), { apply }), expected)
 })
 
+test("the connection of open binds as the rules' argument does, unless old logs depend on its own way", async (t) => {
+  for (const [strict, expected] of [
+    [undefined, 19],
+    [true, 19.5],
+  ] as const) {
+    const file = join(tempDir(t), 'app.sqlite')
+    const own = new DatabaseSync(file)
+    const apply = () => own.prepare('SELECT ? / 100 AS euros').get(1_950)?.euros
+    assert.equal(await run(open(t, '', file), { open: () => own, apply, strict }), expected)
+  }
+})
+
+test('a replica refuses a tag store, which binds integers as REAL', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  const apply = (db: DatabaseSync) => db.createTagStore().get`SELECT ${1_950} / 100 AS euros`
+  await assert.rejects(run(open(t), { apply }), /tag store .* use prepare/)
+})
+
 test('a transaction that apply replaces with another stops the replica', async (t) => {
   t.mock.method(console, 'error', () => undefined)
   const commitThenRollBack = (db: DatabaseSync, { number }: Entry) =>
