@@ -95,7 +95,7 @@ export function positionOf(state: MessageState): MessagePosition {
 }
 
 /** Only a program that reads `text` pays for decoding it. */
-const textProperty = {
+export const textProperty = {
   configurable: true,
   enumerable: true,
   get(this: Entry): string {
@@ -114,9 +114,9 @@ const jsonProperty = {
   },
 }
 
-export function consumedOf(item: Item): ConsumedItem {
+export function consumedOf(item: Item, text: PropertyDescriptor = textProperty): ConsumedItem {
   if (item.kind !== 'message') return item
   const entry = Object.assign(item, { content: item.content ?? item.data })
   Object.defineProperty(entry, 'json', jsonProperty)
-  return Object.defineProperty(entry, 'text', textProperty) as Entry
+  return Object.defineProperty(entry, 'text', text) as Entry
 }

@@ -1,6 +1,6 @@
 // The canonical form of outcomes, and their running digest. test/vectors/outcomes.json holds Python to the same bytes.
 import { sha256 } from '#crypto'
-import { fromHex } from '../../crypto/portable/hex.ts'
+import { writeHex } from '../../util/hex.ts'
 
 /** A JSON value. As in `JSON.stringify`, a property that is undefined is left out. */
 export type Outcome =
@@ -21,7 +21,7 @@ export function nextDigest(digest: Uint8Array, id: string, canonical: string): U
   const maxBytes = 64 + 3 * canonical.length
   const input = maxBytes <= scratch.length ? scratch : new Uint8Array(maxBytes)
   input.set(digest)
-  input.set(fromHex(id), 32)
+  writeHex(id, input, 32)
   const { written } = encoder.encodeInto(canonical, input.subarray(64))
   return sha256(input.subarray(0, 64 + written))
 }

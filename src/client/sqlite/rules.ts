@@ -1,7 +1,7 @@
 // Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
 // python/diseq/_replica_rules.py is its counterpart.
 import type { Entry } from '../connect/index.ts'
-import { consumedOf } from '../connect/messages.ts'
+import { consumedOf, textProperty } from '../connect/messages.ts'
 import { withPortableBindings } from './bindings.ts'
 import { badDatabase, missingOwner, ReplicaError } from './errors.ts'
 import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
@@ -135,19 +135,22 @@ export class Rules {
   }
 }
 
-/** The message as `apply` sees it. Many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
+/** Many SQL functions cut text at a NUL, so it is replaced as an invalid byte is. */
+const withoutNul = (text: string) => text.replaceAll('\0', '\ufffd')
+const textWithoutNul = {
+  ...textProperty,
+  get(this: Entry): string {
+    return withoutNul(textProperty.get.call(this))
+  },
+}
+
+/** The message as `apply` sees it. */
 function entryWith(entry: Entry, content: Uint8Array): Entry {
-  const hasNul = content.includes(0) || entry.namespace.includes('\0')
-  if (content === entry.content && !hasNul) return entry
+  if (content === entry.content && !content.includes(0) && !entry.namespace.includes('\0')) return entry
   // A spread would decode the text, which costs more than the rest of the copy.
   const fields: Record<string, unknown> = {}
   for (const name in entry) if (name !== 'text') fields[name] = entry[name as keyof Entry]
   fields.content = content
-  const copy = consumedOf(fields as unknown as Entry) as Entry
-  if (!hasNul) return copy
-  const replaced = (text: string) => text.replaceAll('\0', '\ufffd')
-  return Object.defineProperties(copy, {
-    namespace: { value: replaced(copy.namespace) },
-    text: { value: replaced(copy.text) },
-  })
+  fields.namespace = withoutNul(entry.namespace)
+  return consumedOf(fields as unknown as Entry, textWithoutNul) as Entry
 }
