@@ -2,6 +2,7 @@
 // on undefined, booleans and empty byte arrays.
 import { isPlainObject } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
+import type { ReusedWrites, Statement } from './reused-writes.ts'
 
 type Method = (...values: unknown[]) => unknown
 
@@ -18,7 +19,11 @@ interface Observer {
 }
 
 /** A view of the connection, whose statements convert their parameters. */
-export function withPortableBindings<Db extends SqliteDatabase>(db: Db, { onSql, onError }: Observer): Db {
+export function withPortableBindings<Db extends SqliteDatabase>(
+  db: Db,
+  { onSql, onError }: Observer,
+  writes: ReusedWrites | undefined,
+): Db {
   /** By the driver's method. Statements share them, because rules often prepare one for each message. */
   const converters = new WeakMap<Method, Method>()
   const converterOf = (method: Method): Method => {
@@ -40,14 +45,18 @@ export function withPortableBindings<Db extends SqliteDatabase>(db: Db, { onSql,
     return execute(sql)
   }
   const compile = db.prepare.bind(db)
-  const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
-    onSql(args[0])
-    const statement = compile(...args) as unknown as Record<string, Method | undefined>
+  const convert = (statement: Statement) => {
     for (const name of bindingMethods) {
-      const method = statement[name]
+      const method = statement[name] as Method | undefined
       if (method) statement[name] = converters.get(method) ?? converterOf(method)
     }
     return statement
+  }
+  const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
+    onSql(args[0])
+    const fresh = () => convert(compile(...args) as unknown as Statement)
+    // A second argument holds the driver's options for this statement.
+    return writes && args.length === 1 ? writes.prepare(args[0], fresh) : fresh()
   }
   return new Proxy(db, {
     get(_, name) {

@@ -4,12 +4,7 @@ import { writeHex } from '../../util/hex.ts'
 
 /** A JSON value. As in `JSON.stringify`, a property that is undefined is left out. */
 export type Outcome =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Outcome[]
-  | { readonly [key: string]: Outcome | undefined }
+  null | boolean | number | string | readonly Outcome[] | { readonly [key: string]: Outcome | undefined }
 
 export const firstDigest: Uint8Array = new Uint8Array(32)
 

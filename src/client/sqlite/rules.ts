@@ -7,6 +7,7 @@ import { badDatabase, missingOwner, ReplicaError } from './errors.ts'
 import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
+import { ReusedWrites } from './reused-writes.ts'
 import type { Sql } from './sql.ts'
 import { Strictness } from './strict.ts'
 
@@ -31,6 +32,7 @@ export class Rules {
   readonly #program: Program
   readonly #strictness: Strictness
   readonly #view: SqliteDatabase
+  readonly #writes = new ReusedWrites()
   /** The database's version, during `run`. */
   #version = 0
   #hasDeniedWrite = false
@@ -40,12 +42,15 @@ export class Rules {
     this.#sql = sql
     this.#program = program
     this.#strictness = new Strictness(sql, isShared)
-    this.#view = withPortableBindings(sql.db, {
-      onSql: (text) => this.#strictness.notice(text),
-      onError: (error) => {
-        this.#hasDeniedWrite ||= Object(error).message === 'attempt to write a readonly database'
-      },
-    })
+    const onSql = (text: string) => {
+      this.#strictness.notice(text)
+      this.#writes.notice(text)
+    }
+    const onError = (error: unknown) => {
+      this.#hasDeniedWrite ||= Object(error).message === 'attempt to write a readonly database'
+    }
+    // A program that has the connection can change the schema unnoticed.
+    this.#view = withPortableBindings(sql.db, { onSql, onError }, isShared ? undefined : this.#writes)
     // The rules may bypass their argument, as an ORM does. The logs of earlier applications depend on the driver's way.
     if (isShared && program.firstVersion > 0) sql.db.prepare = this.#view.prepare
   }
@@ -53,6 +58,7 @@ export class Rules {
   /** Runs work that calls `init` or `outcomeOf`, in an open transaction. */
   run(work: () => void): void {
     this.requireKnown()
+    this.#writes.clear()
     this.#strictness.guard(work)
   }
 

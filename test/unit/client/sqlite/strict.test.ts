@@ -122,6 +122,24 @@ test("the connection of open binds as the rules' argument does, unless old logs 
   }
 })
 
+test('a write that the rules prepare again is as new, whatever they did with the earlier one', async (t) => {
+  const init = (db: DatabaseSync) => db.exec('CREATE TABLE t (a)')
+  const apply = (db: DatabaseSync, { number }: Entry) => {
+    if (number > 1) return null
+    const insert = () => db.prepare('INSERT INTO t VALUES (?) RETURNING typeof(a) AS type')
+    const [plain, big, closed] = [insert(), insert(), insert()]
+    big.setReadBigInts(true)
+    closed.close()
+    const counts = [plain, big, insert()].map((each) => typeof each.run(1).changes)
+    const { type } = insert().get(1)
+    db.exec('DROP TABLE t')
+    assert.throws(insert, /no such table/)
+    return [...counts, type]
+  }
+  const db = open(t, '', join(tempDir(t), 'app.sqlite'))
+  assert.deepEqual(await run(db, { init, apply }), ['number', 'bigint', 'number', 'integer'])
+})
+
 test('a replica refuses a tag store, which binds integers as REAL', async (t) => {
   t.mock.method(console, 'error', () => undefined)
   const apply = (db: DatabaseSync) => db.createTagStore().get`SELECT ${1_950} / 100 AS euros`
