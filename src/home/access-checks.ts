@@ -101,21 +101,21 @@ function requireLatestFile(home: string, path: string): void {
     )
 }
 
-/** An absent entry admits everybody, which the author of a file with accounts may not have meant. On a closed node it admits
- *  nobody. @param config undefined for a file without a home. @throws HomeError with the lines to add. */
+/** An absent entry admits everybody, which only the author of a file with just the other one can have meant. On a closed node
+ *  it admits nobody. @param config undefined for a file without a home. @throws HomeError with the lines to add. */
 export function requireAnonymousEntries(
   file: AccountsFile,
   path: string,
   config: NodeConfig | undefined,
 ): void {
-  if (Object.keys(file.accounts ?? {}).length === 0 || (config && closesAccounts(config))) return
   const absent = Object.entries(anonymousLines).filter(([name]) => !(name in file))
-  if (absent.length === 0) return
+  const isOnlyAnonymous = absent.length === 1 && Object.keys(file.accounts ?? {}).length === 0
+  if (absent.length === 0 || isOnlyAnonymous || (config && closesAccounts(config))) return
   const linesOf = (kind: 'refusing' | 'admitting') =>
     absent.map(([name, terms]) => `"${name}: ${terms[kind]}"`).join(' and ')
   throw new HomeError(
     'wrong-config',
-    `${path} has accounts, but does not say what those without one may do; to refuse them, add ${linesOf('refusing')}, or to admit them without limits, add ${linesOf('admitting')}`,
+    `${path} does not say what those without an account may do; to refuse them, add ${linesOf('refusing')}, or to admit them without limits, add ${linesOf('admitting')}`,
   )
 }
 

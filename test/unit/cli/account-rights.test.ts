@@ -87,6 +87,14 @@ test('a file with accounts must state its anonymous entries, unless the node is 
   assert.match(await run('list'), /^anonymousClients +0 +all +none/m)
 })
 
+test('deleting the last account by hand does not open a node whose file then has no entry', async (t) => {
+  const { paths, run, fails } = aHome(t)
+  writeFileSync(paths.accounts, 'accounts: {}\n')
+  await fails('list', /to refuse them, add "anonymousClients: .*" and "anonymousPeers: /)
+  writeFileSync(paths.accounts, 'anonymousClients: { bytesPerDay: 1GB, read: all }\n')
+  await run('list')
+})
+
 test('an edit grants no right that it does not name, and prints the rights that result', async (t) => {
   const { paths, run, fails } = aHome(t)
   assert.match(await run('add acme'), /may read acme\/\*, and write 1,000,000,000 bytes\/day to acme\/\*\./)
