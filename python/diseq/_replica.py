@@ -1,7 +1,5 @@
 """A replicated application on SQLite (docs/guides/replicated-application.md), for threads and for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json
@@ -13,7 +11,8 @@ from contextlib import aclosing, closing, suppress
 from datetime import datetime
 from functools import partial
 from itertools import chain, count
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import Any, TypeVar, overload
+lazy import sqlite3
 
 from ._async_client import AsyncClient
 from ._async_iterator import AsyncResumableIterator
@@ -35,9 +34,6 @@ from ._signing import Sender
 from ._tasks import Work
 from ._verifier.iterators import ResumableIterator
 from ._verifier.tasks import in_thread, stop
-
-if TYPE_CHECKING:
-    import sqlite3
 
 T = TypeVar('T')
 

@@ -3,15 +3,14 @@
 src/client/sqlite/connections.ts is its counterpart.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import sqlite3
 
 from ._replica_sql import (
     BUSY_TIMEOUT_MS,
@@ -25,9 +24,6 @@ from ._replica_sql import (
     text_of,
 )
 
-if TYPE_CHECKING:
-    import sqlite3
-
 Open = Callable[[], 'sqlite3.Connection']
 
 # What a program can add to a connection that changes the results of the same SQL.
@@ -39,8 +35,6 @@ _CUSTOMIZATIONS = (
 
 class Connections:
     def __init__(self, given: sqlite3.Connection, open_own: Open | None) -> None:
-        import sqlite3
-
         self.lock = threading.RLock()
         """Held during each use of `own`."""
         self.is_closed = False
@@ -105,8 +99,6 @@ class Connections:
             yield db
 
     def _connect(self, **options: Any) -> sqlite3.Connection:
-        import sqlite3
-
         uri = f'{Path(self._file).as_uri()}?mode=rw'
         db: sqlite3.Connection = sqlite3.connect(uri, uri=True, check_same_thread=False, **options)
         db.isolation_level = None

@@ -1,7 +1,5 @@
 """What the blocking replica and the one for asyncio share: everything but waiting."""
 
-from __future__ import annotations
-
 import logging
 import os
 import re
@@ -13,7 +11,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import Any, Literal, TypeVar
+lazy import sqlite3
 
 from ._contact import Contact
 from ._errors import AbortedError, WaitTimeoutError
@@ -25,9 +24,6 @@ from ._replica_sql import ReplicaError, is_busy
 from ._replica_steps import Pause
 from ._replica_store import Application, Store
 from ._signing import Sender
-
-if TYPE_CHECKING:
-    import sqlite3
 
 T = TypeVar('T')
 

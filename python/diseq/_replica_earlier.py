@@ -1,18 +1,14 @@
 """The request keys of version 0. Releases before 0.10.0 stored each signed message in `diseq_requests`, and the log has
 no trace of its key, so such a key is never signed again. src/client/sqlite/earlier-requests.ts is its counterpart."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import sqlite3
 
 from ._delivery import first_valid_block
 from ._messages import ENVELOPE_BYTES, Message
 from ._proofs import SIGNED_LIFE_BLOCKS
 from ._replica_queries import digest_in, position_in
 from ._replica_sql import row_of, rows_of, text_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 
 class EarlierRequest:

@@ -4,16 +4,12 @@ raise. Unlike an authorizer, this also covers column defaults and arguments that
 src/client/sqlite/functions.ts is its counterpart.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
+lazy import sqlite3
 
 from ._replica_sql import row_of, rows_of, text_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 # Their result depends only on their arguments, or on what the rules have done since the last outcome was stored.
 _ALLOWED_NAMES = """
@@ -62,8 +58,6 @@ class Functions:
 
     def _time_without_clock(self, name: str, *values: object) -> Any:
         """In a generated column, SQLite itself refuses to read the clock or the time zone."""
-        import sqlite3
-
         db = self._scratch = self._scratch or sqlite3.connect(':memory:', check_same_thread=False, isolation_level=None)
         table, columns = f'{name}{len(values)}', [f'a{at}' for at in range(len(values))]
         definitions = ['id INTEGER PRIMARY KEY', *columns, f'result AS ({name}({",".join(columns)}))']

@@ -4,18 +4,14 @@ Other threads may use that connection meanwhile. SQLite's callbacks could tell t
 and a row factory misses a query without rows. So a profile function watches the calls of the rules' own thread.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import sqlite3
 
 from ._replica_sql import bad_database, is_busy
-
-if TYPE_CHECKING:
-    import sqlite3
 
 _USES_GIVEN = (
     'the rules use the connection that was passed to replicate, which does not see their changes; use their argument db'

@@ -1,16 +1,12 @@
 """Request keys in the log (docs/reference/replica-formats.md). src/client/sqlite/keys.ts is its counterpart."""
 
-from __future__ import annotations
-
 import hashlib
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
+lazy import sqlite3
 
 from ._items import Entry
 from ._replica_sql import row_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 TAG = b'\x0fdiseq/1/request'
 HEADER_BYTES = len(TAG) + 32

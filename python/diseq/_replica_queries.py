@@ -1,19 +1,15 @@
 """What callers read from a replica's tables. src/client/sqlite/queries.ts is its counterpart."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypedDict
+from typing import TypedDict
+lazy import sqlite3
 
 from ._items import Cursor
 from ._outcomes import FIRST_DIGEST, Outcome
 from ._replica_keys import REPEAT_OUTCOME
 from ._replica_sql import ReplicaError, bad_database, row_of, rows_of, snapshot, text_of
 from ._table_digest import digest_state
-
-if TYPE_CHECKING:
-    import sqlite3
 
 LAST = 2**53 - 1
 # The most outcomes that one call parses, which takes milliseconds.

@@ -1,14 +1,13 @@
 """The rules of a replica's `submit`. It stores nothing: the key travels in the message, and every replica skips a
 repeat, so signing again is always safe. src/client/sqlite/requests.ts is its counterpart."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
+lazy import sqlite3
 
 from ._errors import Error
 from ._messages import Message, Position, require_message
@@ -21,9 +20,6 @@ from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
 from ._verifier.subjects import unescaped_pattern
-
-if TYPE_CHECKING:
-    import sqlite3
 
 T = TypeVar('T')
 # Returns the outcome as canonical JSON once the replica has it. No such text is empty.

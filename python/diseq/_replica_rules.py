@@ -3,12 +3,11 @@
 src/client/sqlite/rules.ts is its counterpart.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
+lazy import sqlite3
 
 from ._items import Entry
 from ._outcomes import Outcome, canonical_json
@@ -25,9 +24,6 @@ from ._replica_keys import (
 )
 from ._replica_sql import ReplicaError, bad_database, missing_owner, row_of, rows_of
 from ._replica_strict import Strictness
-
-if TYPE_CHECKING:
-    import sqlite3
 
 T = TypeVar('T')
 

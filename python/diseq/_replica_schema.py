@@ -1,13 +1,8 @@
 """The replica's tables, and their migration from releases before 0.10.0. src/client/sqlite/schema.ts has the same."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+lazy import sqlite3
 
 from ._replica_sql import bad_database, has_table, row_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 FIRST_TABLES = [
     'CREATE TABLE diseq_state (height INTEGER NOT NULL, cursor TEXT, is_applying INTEGER NOT NULL)',

@@ -1,18 +1,14 @@
 """What the parts of a replica that use a connection share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import sqlite3
 
 from ._errors import Error
 from ._items import Entry
 
 # Some builds of Python lack sqlite3, and the rest of the package works without it.
-if TYPE_CHECKING:
-    import sqlite3
-
 BUSY_TIMEOUT_MS = 5_000
 OF_APPLICATION = (
     "name NOT GLOB 'sqlite_*' "

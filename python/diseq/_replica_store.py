@@ -3,12 +3,11 @@
 Every decision is made from the tables within one transaction, so processes may share the file, and die at any point.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING, NamedTuple, NoReturn
+from typing import NamedTuple, NoReturn
+lazy import sqlite3
 
 from ._items import Cursor, Entry
 from ._outcomes import FIRST_DIGEST, next_digest
@@ -19,9 +18,6 @@ from ._replica_rules import Program, Rules
 from ._replica_schema import FIRST_TABLES, later_tables, require_same_start
 from ._replica_sql import ReplicaError, at_once, bad_database, has_table, plain_cursor, row_of, snapshot
 from ._verifier.subjects import subject_in, subject_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 _ENDED_TRANSACTION = '; the transaction has ended, so rebuild the database if apply committed or wrote after a rollback'
 

@@ -3,17 +3,12 @@
 src/client/sqlite/strict.ts is its counterpart.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
+lazy import sqlite3
 
 from ._replica_sql import OF_APPLICATION, bad_database, row_of, rows_of, text_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 # The flags that change what a statement does, and whose default a driver or a build of SQLite may choose.
 _FLAGS = {

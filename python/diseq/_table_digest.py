@@ -3,17 +3,12 @@
 docs/reference/replica-formats.md defines it, and test/vectors/replica-tables.json has examples.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+lazy import sqlite3
 
 from ._replica_sql import OF_APPLICATION, has_table, plain_cursor, row_of, text_of
-
-if TYPE_CHECKING:
-    import sqlite3
 
 
 def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -> str:
