@@ -1,4 +1,4 @@
-// The gas in docs/guides/ethereum.md is that of the contract: whole transactions with their data, in a local EVM.
+// The gas in docs/reference/contracts.md is that of the contract: whole transactions with their data, in a local EVM.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { aMessage } from '../../support/chain-builder.ts'
 import { Evm } from '../../support/ethereum/evm.ts'
 import { idsOf, provenChain, there } from '../../support/proven-chain.ts'
 
-const page = readFileSync(new URL('../../../docs/guides/ethereum.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../docs/reference/contracts.md', import.meta.url), 'utf8')
 
 test('the page has the gas of every call', async (t) => {
   const chain = await provenChain()
