@@ -3,9 +3,9 @@ import type { FastifyInstance } from 'fastify'
 
 // Includes headers that libraries send but the node ignores, and `authorization` in case a proxy requires it.
 const allowedHeaders =
-  'accept, authorization, cache-control, content-type, diseq-genesis-hash, diseq-node, if-none-match, last-event-id, pragma, x-requested-with'
+  'accept, authorization, cache-control, content-type, diseq-genesis-hash, diseq-node, diseq-request, if-none-match, last-event-id, pragma, x-requested-with'
 const exposedHeaders =
-  'allow, diseq-final-height, diseq-genesis-hash, diseq-instance, diseq-min-height, diseq-node, diseq-not-ready, diseq-settled, diseq-ticket, etag, retry-after'
+  'allow, diseq-final-height, diseq-genesis-hash, diseq-instance, diseq-min-height, diseq-node, diseq-not-ready, diseq-repeated, diseq-settled, diseq-ticket, etag, retry-after'
 const preflightSeconds = '86400'
 
 /** Does nothing if no origin is allowed. Cookies and credentials are not supported. */

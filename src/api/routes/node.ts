@@ -39,7 +39,12 @@ function addStatus(scope: FastifyInstance, { ports, tickets }: ApiContext): void
       const readiness = ports.readiness()
       const why = readiness.isReady
         ? {}
-        : { reason: readiness.reason, reasonCode: readiness.code, isBehind: readiness.isBehind }
+        : {
+            reason: readiness.reason,
+            reasonCode: readiness.code,
+            isBehind: readiness.isBehind,
+            isAtTip: readiness.isAtTip,
+          }
       const { isReady } = readiness
       const hidden = caller.allows('monitoring')
         ? {}

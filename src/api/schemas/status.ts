@@ -117,7 +117,7 @@ export const peer = objectOf<views.PeerView>(
 )
 
 // Every number must be an integer, because released Python clients refuse a status that has a fraction.
-export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
+export const status = objectOf<NodeStatus & { isBehind?: boolean; isAtTip?: boolean }>(
   {
     health: objectOf<views.HealthView>(
       {
@@ -200,6 +200,11 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       description:
         'If it is not ready: whether it knows of blocks that it lacks. Its diseq-not-ready header is then catching-up.',
     },
+    isAtTip: {
+      type: 'boolean',
+      description:
+        'If it is not ready: whether enough validators confirm that it lacks no block, as during a halt.',
+    },
     signing: ref('Signing'),
     changeRequests: listOf(
       objectOf<views.AwaitingRequestView>({
@@ -275,6 +280,7 @@ export const status = objectOf<NodeStatus & { isBehind?: boolean }>(
       'reason',
       'reasonCode',
       'isBehind',
+      'isAtTip',
       'membership',
       'retiredKeys',
       'changeRequests',

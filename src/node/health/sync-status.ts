@@ -45,9 +45,12 @@ const stuckMaxMs = 30_000
 export function syncStatusOf(facts: SyncFacts): SyncStatus {
   const problem = facts.fault ?? lagProblemOf(facts) ?? connectionProblemOf(facts)
   const isBehind = problem?.code === 'catching-up' || facts.bestKnownHeight > facts.height
+  const isAtTip = () => !isBehind && isChainAtMost(facts.height, facts)
   return {
-    readiness: problem === undefined ? { isReady: true } : { ...problem, isBehind },
-    isNearTip: facts.fault?.code !== 'catching-up' && isNearTip(facts),
+    readiness: problem === undefined ? { isReady: true } : { ...problem, isBehind, isAtTip: isAtTip() },
+    isNearTip:
+      facts.fault?.code !== 'catching-up' &&
+      isChainAtMost(nearTipMaxOf(facts.height, facts.eraBlocks), facts),
   }
 }
 
@@ -107,11 +110,11 @@ export function nearTipMaxOf(height: Height, eraBlocks: number): Height {
   return height + Math.max(behindMax, eraBlocks / 4)
 }
 
-function isNearTip(facts: SyncFacts): boolean {
-  const { height, bestKnownHeight, eraBlocks, claims, validator, isRecovering, powers, thresholds } = facts
-  const nearTipMax = nearTipMaxOf(height, eraBlocks)
-  if (bestKnownHeight > nearTipMax) return false
-  const witnesses = [...claims].flatMap(([each, claim]) => (claim <= nearTipMax ? each : []))
+/** Whether every quorum includes an online validator that has no final block above this height. */
+function isChainAtMost(heightMax: Height, facts: SyncFacts): boolean {
+  const { bestKnownHeight, claims, validator, isRecovering, powers, thresholds } = facts
+  if (bestKnownHeight > heightMax) return false
+  const witnesses = [...claims].flatMap(([each, claim]) => (claim <= heightMax ? each : []))
   const own = validator === undefined || isRecovering ? [] : [validator]
   const power = powerOf(powers, new Set([...witnesses, ...own]))
   // A validator that was restored from a snapshot does not know that its height is old. Its own height therefore counts

@@ -41,3 +41,15 @@ test('a node refuses a request that names its instance from before a restart', a
   assert.equal(await statusAt(after, `${id}/${instance}`), 412)
   assert.equal(await statusAt(after, id), 202)
 })
+
+test('a node marks the response to a request that it has had before', async () => {
+  const { app } = serverOf(new ChainNode(await chainOf([])))
+  const marked: string[] = []
+  for (const id of ['a/1', 'b/1', 'a/2', 'a/2', 'a/1', 'b/2', 'invalid', 'invalid']) {
+    const request = { url: '/v1/messages', headers: { 'diseq-request': id }, payload: { data: 'AA==' } }
+    const { statusCode, headers } = await app.inject({ method: 'POST', ...request })
+    assert.equal(statusCode, 202)
+    if (headers['diseq-repeated'] === 'true') marked.push(id)
+  }
+  assert.deepEqual(marked, ['a/2', 'a/1'])
+})

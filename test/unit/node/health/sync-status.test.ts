@@ -45,6 +45,18 @@ const farBehind = { claims: [1_101, 1_101], best: 1_101 }
 const sole = { count: 1, validator: 0 }
 const local = { address: '127.0.0.1' }
 
+test('a node that is not ready is at the tip only if every quorum has a validator that confirms it', () => {
+  for (const [node, isAtTip] of [
+    [{ validator: 3 }, false],
+    [{ validator: 3, claims: [1_000] }, true],
+    [{ validator: 3, claims: [1_001] }, false],
+    [{ validator: 3, claims: [1_000], best: 1_001 }, false],
+    [{ validator: 3, claims: [1_000], isRecovering: true }, false],
+    [{ validator: 6, count: 7, claims: [1_000] }, false],
+  ] as const)
+    assert.equal(syncStatusOf(factsOf(node)).readiness.isAtTip, isAtTip, JSON.stringify(node))
+})
+
 test('the sync status follows from the facts', () => {
   for (const [node, wanted] of [
     [{}, 'no-validators'],
