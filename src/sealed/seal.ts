@@ -27,19 +27,21 @@ export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid' | 'ot
  *  deadline that it would not count is refused.
  *  @throws RangeError without a namespace, for a past time, for too much data, for a signed message without `sender`, or if the
  *  network cannot open sealed messages. */
-export async function seal({
-  trust,
-  message: given,
-  opensAt,
-  sender,
-  rounds,
-}: {
+export function seal(options: {
   readonly trust: Trust & SealingTrust
   readonly message: OutgoingMessage
   readonly opensAt: number
   readonly sender?: MessageSender | undefined
   readonly rounds?: RoundTerms | undefined
 }): Promise<OutgoingMessage> {
+  return sealWith(crypto.getRandomValues(new Uint8Array(32)), options)
+}
+
+/** @param secret 32 bytes that nobody else can guess, and that seal no other content. */
+export async function sealWith(
+  secret: Uint8Array,
+  { trust, message: given, opensAt, sender, rounds }: Parameters<typeof seal>[0],
+): Promise<OutgoingMessage> {
   const message = copyOf(given)
   checkMessage({ ...message, opensAt: undefined } as OutgoingMessage)
   if (sender === undefined && decodeEnvelope(message.data) !== undefined)
@@ -64,7 +66,6 @@ export async function seal({
     `${message.data.length} bytes are too many to seal: a sealed message has at most ${committee.maxBytes} bytes, with its key shares and padding`,
   )
   if (message.data.length > committee.maxBytes) throw tooLarge
-  const secret = crypto.getRandomValues(new Uint8Array(32))
   const sealed = deal(trust, committee, { opensAt, secret, content: message.data })
   const fields = { ...message, timestamp: message.timestamp ?? 0 }
   const unsigned = withSealedData(trust, fields, {

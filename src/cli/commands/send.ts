@@ -53,7 +53,7 @@ export function addSendCommand(program: Command, context: Context): void {
   noteIdleOptions(command, context, {
     waitTimeout: ['wait', 'seller'],
     checkpoint: ['opensAt', 'seller'],
-    from: ['seller'],
+    from: ['opensAt', 'seller'],
   })
   command
     .argument(
@@ -107,7 +107,7 @@ export function addSendCommand(program: Command, context: Context): void {
     )
     .option(
       '--sign <file>',
-      'sign each message with this key ("diseq sender-key"); implies --unique unless --timestamp is given',
+      'sign each message with this key ("diseq sender-key"); implies --unique, unless it is sealed or has a --timestamp',
     )
     .option(
       '--opens-at <time>',
@@ -122,7 +122,7 @@ export function addSendCommand(program: Command, context: Context): void {
     )
     .option(
       '--from <height>',
-      'with --seller: first block in which the announcement counts, as for "diseq open" (default: 1)',
+      'with --opens-at or --seller: first block in which an announcement counts, as for "diseq open" (default: 1)',
       integerOption({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
@@ -152,7 +152,7 @@ async function send(data: readonly string[], options: Options, context: Context)
     // A sealed message gets a proof of its own, which also shows whether it counts.
     ...(isSealed ? { genesisHash: trust?.genesis.hash } : trust && { trust }),
   })
-  const toMessage = messageMaker(options)
+  const toMessage = messageMaker(options, { isSealed })
   const tally = new Tally({ isOfLines: data[0] === '-', goal: options.wait ? 'final' : 'accepted' })
   async function* arrivals(): AsyncGenerator<readonly OutgoingMessage[]> {
     const sources = { data, files: options.file ?? [], isHex: options.hex === true }
@@ -255,13 +255,10 @@ function noteInterruption(tally: Tally, terminal: Terminal): () => void {
   }
 }
 
-function messageMaker({
-  namespace,
-  timestamp,
-  unique,
-  expiresAt,
-  sign,
-}: Options): (data: Uint8Array) => OutgoingMessage {
+function messageMaker(
+  { namespace, timestamp, unique, expiresAt, sign }: Options,
+  { isSealed }: { readonly isSealed: boolean },
+): (data: Uint8Array) => OutgoingMessage {
   if (unique === true && timestamp !== undefined)
     throw new UsageError('--unique: cannot be combined with --timestamp, because it chooses the timestamps')
   requireNamespace(namespace)
@@ -272,8 +269,8 @@ function messageMaker({
   }
   // Otherwise, whether identical signed messages are deduplicated would depend on whether a block came between them.
   const isUnique = unique === true || (sign !== undefined && timestamp === undefined)
-  // Count up from a random start: 100,000 random values would probably contain a collision.
-  let next = randomInt(u32Max + 1)
+  // Count up from a random start: 100,000 random values would probably contain a collision. A repeated bid must be the same message.
+  let next = isSealed && unique !== true ? 1 : randomInt(u32Max + 1)
   return (data) => ({ data, ...fields, ...(isUnique ? { timestamp: next++ % (u32Max + 1) } : {}) })
 }
 

@@ -179,6 +179,41 @@ test('send --seller exits with 0 only for a bid that counts', async (t) => {
   assert.deepEqual([late.code, JSON.parse(late.out).placement], [1, 'late'], late.err)
 })
 
+test('send --opens-at sends nothing that an announced auction would ignore, and no second bid', async (t) => {
+  const { auction, bob, dave, flags } = await commandFor(t)
+  const send = (time: number, ...args: string[]) =>
+    diseq(['send', ...flags, '--opens-at', new Date(time).toISOString(), '--wait', ...args, '135'])
+  const rows: [number, string[], number, RegExp][] = [
+    [opensAt + 1, ['--sign', bob], 0, /block 1 announces the deadline 2130-03-01T12:00:00.250Z .* --seller/],
+    [opensAt, ['--sign', dave], 0, /does not list the key/],
+    [opensAt, ['--sign', bob], 1, /^$/],
+    [opensAt, ['--sign', bob], 1, /this key has bid already/],
+    [opensAt + 1, ['--sign', bob, '--from', '2'], 2, /^$/],
+  ]
+  for (const [time, args, writeCount, says] of rows) {
+    const { code, err } = await send(time, ...args)
+    assert.match(err, says)
+    assert.deepEqual([code, auction.writeCount], [err === '' ? 0 : 1, writeCount])
+  }
+})
+
+test('a signed bid that is repeated while it is pending is the same message, also a block later', async (t) => {
+  const { auction, bob, flags } = await commandFor(t)
+  const { world } = auction
+  auction.fetch = world.reader().fetch ?? assert.fail()
+  const terms = [...flags, '--opens-at', new Date(opensAt).toISOString(), '--sign', bob]
+  const idsOf = async (...args: string[]) => {
+    const { code, out, err } = await diseq(['send', ...terms, ...args])
+    assert.equal(code, 0, err)
+    world.node.waiting.length = 0
+    return out.trim().split('\n')
+  }
+  const first = await idsOf('135', '135')
+  await world.block(aMessage('another message'))
+  assert.deepEqual(await idsOf('135', '135'), first)
+  assert.equal(new Set([...first, ...(await idsOf('136')), ...(await idsOf('--unique', '135'))]).size, 4)
+})
+
 test('send --seller prints what the proof shows, whatever the node claims', async (t) => {
   const { auction, bob, send } = await commandFor(t)
   const { world } = auction
