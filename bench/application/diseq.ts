@@ -44,6 +44,13 @@ export async function startDiseq(options: {
         }
         for await (const _ of client.sendMany(messages()));
       },
+      async sendFinal(namespace, groups) {
+        await using diseq = await library.connect({ nodes, trust })
+        function* messages() {
+          for (const group of groups) for (const data of group) yield { namespace, data }
+        }
+        await diseq.sendMany(messages(), { wait: 'final' })
+      },
       drain: (namespace) => client.send({ namespace, data: randomBytes(16) }, { isFinalAwaited: true }),
       async *consume(namespace) {
         for await (const item of consume({ nodes, trust, namespace }))

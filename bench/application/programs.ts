@@ -115,6 +115,11 @@ export const programs: Record<string, (run: Run) => Promise<Handled | undefined>
   },
   '256 such loops on one client': (run) => loops(run, 256),
   '`sendMany` of single messages': (run) => many(run, 1, timer(run.seconds)),
+  '`sendMany` until final, with a genesis file': async (run) => {
+    const { sendFinal } = run.client
+    if (sendFinal === undefined) return undefined
+    return many({ ...run, client: { ...run.client, sendMany: sendFinal } }, arrayMessages, timer(run.seconds))
+  },
   '`signMessage`': async ({ client, topic }) =>
     (await client.sign?.(topic, dataOf(signedMessages))) && { count: signedMessages },
   '`consume`, catching up': async (run) => {

@@ -16,6 +16,8 @@ export interface Connection {
   send(topic: string, data: Uint8Array): Promise<unknown>
   /** Sends a stream of groups in order, and resolves when all are acknowledged. */
   sendMany(topic: string, groups: Iterable<readonly Uint8Array[]>): Promise<void>
+  /** Like `sendMany`, but with the genesis file, and resolves when all are proven final. Only DISEQ has it. */
+  sendFinal?(topic: string, groups: Iterable<readonly Uint8Array[]>): Promise<void>
   /** Resolves when everything that was sent to the topic can be read. */
   drain(topic: string): Promise<unknown>
   /** Yields the topic's messages from the first on, verified if the system can do that. */

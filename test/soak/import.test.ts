@@ -84,6 +84,7 @@ test('each row arrives once and in order, although the importer and its node are
     (await new Client({ nodes: [url] }).namespaces()).namespaces.find(
       ({ namespace }) => namespace === 'scans',
     )?.messageCount ?? 0
+  let restart: Promise<unknown> | undefined
   for (let kill = 0; kill < killCount; kill++) {
     const [node, next] = [network.node(kill % 4), network.node((kill + 1) % 4)]
     // Every other run has a second node, to which it fails over before it is killed.
@@ -94,6 +95,7 @@ test('each row arrives once and in order, although the importer and its node are
       assert(importer.isRunning || (await importer.ended) === 0, importer.output)
       return (await finalCount(next.url)) >= goal
     })
+    await restart
     // These pauses pick the moments of the kills.
     await sleep(random.below(300))
     await node.kill()
@@ -101,8 +103,9 @@ test('each row arrives once and in order, although the importer and its node are
     t.diagnostic(
       `kill ${kill + 1}: ${await importer.stop('SIGKILL')} at ${await finalCount(next.url)} final rows`,
     )
-    await network.start([kill % 4])
+    restart = node.start()
   }
+  await restart
   const last = spawn(t, process.execPath, job.args(network.node(0).url))
   assert.equal(await last.ended, 0, last.output)
   await job.assertComplete()
