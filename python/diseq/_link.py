@@ -2,7 +2,9 @@
 has heard of, so that it notices a rollback and can say how old each message is (docs/protocol.md, CL4 and CL8)."""
 
 import hashlib
+import itertools
 import re
+import secrets
 import time
 from collections import OrderedDict
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -36,8 +38,8 @@ class Link:
     watermark: Watermark | None = None
     max_bytes: float = MAX_REQUEST_BYTES
     """Of a request. A refusal that names no message halves it."""
-    is_behind = False
-    """The node knew of blocks that it lacked, so it may not recognize a repeat."""
+    is_at_tip = True
+    """The node knew that it had the latest blocks. Any other may take a repeat for a new message."""
     is_doubted = False
     """The node has failed a call by its own word, so the client leaves it once it holds nothing."""
 
@@ -48,6 +50,8 @@ class Link:
         self.held: OrderedDict[QueueEntry, float] = OrderedDict()
         """The others, with their tickets. The ticket is infinite if the node has given none."""
         self.started_at = self.progress_at = self.checked_at = time.monotonic()
+        self.request_ids = map(f'{secrets.token_hex(8)}/{{}}'.format, itertools.count(1))
+        """They name its writes, so that the node can tell if a proxy repeats one."""
 
 
 class Anchor:
@@ -77,7 +81,7 @@ class Anchor:
         status = node.body_of(request, response)
         height, block_id = _tip_of(node, status)
         link = Link(node, identity_of(response), height)
-        link.is_behind = status.get('isBehind') is True
+        link.is_at_tip = status.get('isAtTip', status.get('isReady')) is not False
         if height >= self.height > 0 and self._id is not None and (height, block_id) != (self.height, self._id):
             await self._require_anchor(link)
         if self.verifier and height > self.height:

@@ -137,13 +137,13 @@ async def _prove_each(proofs: Proofs, node: Node, final: list[dict[str, Any]]) -
         for result in await asyncio.gather(*asks, return_exceptions=True):
             if isinstance(result, BaseException):
                 if isinstance(result, RefusedError) and (result.status == 404 or is_invalid(result)):
-                    raise unproven(node)
+                    raise _unproven(node)
                 raise result
             headers.append(decode_header(base64_of(result[0]['header'])))
     return headers
 
 
-def unproven(node: Node) -> VerificationError:
+def _unproven(node: Node) -> VerificationError:
     why = 'cannot prove a message that it reports as final'
     return VerificationError(f'{node.url} {why}', code='not-in-sequence', node=node.url)
 

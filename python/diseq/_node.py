@@ -54,6 +54,8 @@ class Request:
     """It does not queue for a connection. Only for requests of which few are open at a time."""
     statuses: list[int] | None = None
     """Collects the HTTP status of each attempt, or 0 if it got none."""
+    id: str | None = None
+    """The header `diseq-request`."""
 
     @property
     def hold_seconds(self) -> float:
@@ -136,6 +138,7 @@ class Node(VerifierNode):
             'user-agent': 'diseq-python',
             'authorization': self.authorization,
             'diseq-node': request.node_id,
+            'diseq-request': request.id,
             # A node of another chain refuses a POST at once, instead of storing or holding it. Release 0.4.0 does not.
             'diseq-genesis-hash': body and genesis_hash,
         }

@@ -34,7 +34,7 @@ class QueueEntry:
     since = 0
     """No copy is in a lower block."""
     is_acknowledged = False
-    """Its caller knows that it is sent, so `close` waits for it, and its loss is reported."""
+    """Its caller knows that it is sent, so its loss is reported."""
     refused_at = math.inf
     patience: Patience | None = None
     """Starts once every address has refused it or has failed."""
@@ -214,9 +214,11 @@ class Queue:
         """Gives these messages of the entries up, and reports the acknowledged ones that nobody awaits."""
         unreported: dict[str, list[str]] = {}
         for entry in entries:
-            for message_id in filter(errors.__contains__, entry.open if entry.is_acknowledged else ()):
-                self.lost[message_id] = errors[message_id]
-                if message_id not in self.awaited:
+            for message_id in filter(errors.__contains__, entry.open):
+                if message_id in self.awaited:
+                    self.lost[message_id] = errors[message_id]
+                elif entry.is_acknowledged:
+                    self.lost[message_id] = errors[message_id]
                     unreported.setdefault(str(errors[message_id]), []).append(message_id)
         while len(self.lost) > _MAX_LOST:
             self.lost.popitem(last=False)

@@ -119,11 +119,10 @@ class Sending:
             for call in running:
                 queue.end(call, aborted())
             entries = [each for each in queue.entries if each.call is None]
-            ids = [each for entry in entries if entry.is_acknowledged for each in entry.open]
             is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
             patience = GRACE_SECONDS if is_interrupted else max(self._failover.busy_timeout, _MIN_CLOSE_SECONDS)
             self._writer.wake()
-            await self._waits.flush(ids, patience)
+            await self._waits.flush(entries, patience)
         except Error as error:
             if cause is None or isinstance(cause, SystemExit | GeneratorExit):
                 raise

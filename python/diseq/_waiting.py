@@ -12,7 +12,7 @@ from ._link import Anchor
 from ._lookups import OPEN_STATES, Lookups, States
 from ._messages import Position
 from ._node import Node
-from ._queue import Queue
+from ._queue import Queue, QueueEntry
 from ._tasks import Calls, Sharing
 
 # How long one node may hold a lookup. It may be cut off, so the next lookup goes to another.
@@ -62,26 +62,37 @@ class Waits:
                     raise self._late(wait, f'after {timeout:g} s')
         return [wait.positions[each] for each in ids]
 
-    async def flush(self, ids: list[str], patience: float) -> None:
+    async def flush(self, entries: Sequence[QueueEntry], patience: float) -> None:
         """Waits for all of the messages, until none has settled for `patience` seconds. The error has `ids`."""
-        lost, self._queue.lost = self._queue.lost, type(self._queue.lost)()
+        # Another flush may end first, and forget these.
+        lost = dict(self._queue.lost)
         # Unlike the client's calls, this one is not aborted by another `close`.
         calls, deadline = Calls(self._failover.url_awaited_by), time.monotonic() + patience
-        with self._awaiting(ids) as wait:
+        with self._awaiting(each for entry in entries for each in entry.open) as wait:
             try:
                 while count := len(wait.pending):
                     left = deadline - time.monotonic()
                     if left <= 0:
                         raise self._late(wait, f'after {patience:g} s without progress')
                     await calls.run(self._poll(wait, _HOLD_SECONDS, deadline), left, grace=_HOLD_SECONDS)
+                    self._skip_withdrawn(wait, entries)
                     deadline = time.monotonic() + patience if len(wait.pending) < count else deadline
                 if cause := next(iter({**lost, **wait.errors}.values()), None):
                     raise copy_of(cause)
             except Error as error:
                 error.ids = [*lost, *wait.errors, *wait.pending]
                 error.may_become_final = bool(wait.pending) or not isinstance(error, NotSequencedError)
-                error.args = (f'{len(error.ids)} acknowledged messages (`ids`) are not known to be final: {error}',)
+                error.args = (f'{len(error.ids)} sent messages (`ids`) are not known to be final: {error}',)
                 raise
+            finally:
+                for each in lost:
+                    self._queue.lost.pop(each, None)
+
+    def _skip_withdrawn(self, wait: _Wait, entries: Sequence[QueueEntry]) -> None:
+        """The last request of a failed call may have shown that no node has its messages."""
+        for each in [each for entry in entries if not entry.copies for each in entry.open]:
+            if each not in self._queue.by_id and wait.pending.pop(each, None):
+                self._release([each])
 
     @contextmanager
     def _awaiting(self, ids: Iterable[str]) -> Iterator[_Wait]:

@@ -2,14 +2,13 @@
 the link ends, and the next one starts at the head of the queue."""
 
 import math
-import secrets
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import accumulate, takewhile
 
 from ._errors import DeniedError, Error, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
-from ._lookups import OPEN_STATES, Lookups, States, unproven
+from ._lookups import OPEN_STATES, Lookups, States
 from ._messages import MAX_REQUEST_MESSAGES
 from ._queue import Queue, QueueEntry
 
@@ -21,12 +20,12 @@ class Watcher:
         self._queue, self._anchor, self._lookups = queue, anchor, lookups
 
     async def sweep(self, link: Link) -> None:
-        """The watermark retires entries at no cost. Only if it does not cover the oldest are they looked up by id."""
+        """Without a genesis file, the watermark retires entries at no cost. If it does not cover the oldest, or proofs
+        are needed, they are looked up by id."""
         link.checked_at, max_count = time.monotonic(), 1
         while link is self._queue.link and (oldest := next(iter(link.held), None)):
-            if mark := link.watermark:
-                covered = [entry for entry, ticket in link.held.items() if mark.dropped < ticket <= mark.ticket]
-                await self._retire(link, covered, mark.height)
+            if (mark := link.watermark) and not self._anchor.verifier:
+                self._queue.settle(entry for entry, ticket in link.held.items() if mark.dropped < ticket <= mark.ticket)
             if oldest not in link.held:
                 return
             counts = accumulate((len(each.open) for each in link.held), initial=0)
@@ -34,23 +33,32 @@ class Watcher:
             await self._look_up(link, [entry for entry, _ in asked])
             if oldest in link.held:
                 return
-            max_count = MAX_REQUEST_MESSAGES
+            link.checked_at, max_count = time.monotonic(), MAX_REQUEST_MESSAGES
 
     async def drop_expired(self, link: Link, expires_at: int) -> None:
         """The node has refused a resend with this expiry. So it also knows the fate of all later ones up to its tip."""
         entries = [each for each in link.due if each.call is None and not each.is_group]
         heights = range(expires_at, self._anchor.height + 1)
         ids = [key for entry in entries for key, each in entry.open.items() if (each.expires_at or 0) in heights]
-        states = await self._lookups.at_link(link, list(dict.fromkeys(ids)))
-        self._queue.settle(entries, _ids_with(states, 'final'))
-        error = not_sequenced(link.node.url, {'state': 'expired'})
-        await self.give_up(entries, {each: error for each in ids if states[each]['state'] != 'final'})
+        await self.give_up(entries, dict.fromkeys(ids, not_sequenced(link.node.url, {'state': 'expired'})))
 
     async def retire_final(self, link: Link, entries: Sequence[QueueEntry]) -> States:
-        """Returns the states of the entries' messages."""
-        states = await self._lookups.at_link(link, list({each: None for entry in entries for each in entry.open}))
-        if final := _ids_with(states, 'final'):
-            await self._retire(link, entries, max(states[each]['height'] for each in final), set(final))
+        """Returns the states of the entries' messages. With a genesis file, a message retires only with a proof, and an
+        awaited one stays until its wait has had that."""
+        ids = list({each: None for entry in entries for each in entry.open})
+        try:
+            states = await self._lookups.at_link(link, ids, is_proven=True)
+        except DeniedError:
+            # A node of release 0.9.0 proves nothing to an account that may not read.
+            if link.watermark or not self._anchor.verifier:
+                raise
+            states = await self._lookups.at_link(link, ids)
+        final = _ids_with(states, 'final')
+        if final and self._anchor.verifier:
+            await self._reach(link, max(states[each]['height'] for each in final))
+            entries = [each for each in entries if self._queue.awaited.keys().isdisjoint(each.open.keys())]
+        if final and link is self._queue.link:
+            self._queue.settle(entries, final)
         return states
 
     async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
@@ -95,36 +103,11 @@ class Watcher:
                 entry.refused_at = error._at
         raise busy(link.node.url, 'has rejected messages that it had acknowledged', 'busy')
 
-    async def _retire(
-        self, link: Link, entries: Iterable[QueueEntry], height: int, ids: set[str] | None = None
-    ) -> None:
-        """Retires messages that the node calls final up to this height. With a genesis file, an awaited one stays until
-        its wait has a proof, and one of the others is proven at random, which exposes a node that discards them."""
-        if self._anchor.verifier:
-            entries = self._unawaited(entries)
-            if not (claimed := [each for entry in entries for each in entry.open if ids is None or each in ids]):
-                return
-            try:
-                states = await self._lookups.at_link(link, [sample := secrets.choice(claimed)], is_proven=True)
-                if states[sample]['state'] != 'final' and sample in self._queue.by_id:
-                    raise unproven(link.node)
-            except DeniedError:
-                # A node of release 0.9.0 proves nothing to an account that may not read.
-                if link.watermark:
-                    raise
-            await self._reach(link, height)
-            entries = self._unawaited(entries)
-        if link is self._queue.link:
-            self._queue.settle(entries, ids)
-
     async def _reach(self, link: Link, height: int) -> None:
         if height > self._anchor.height:
             block_id = await self._anchor.id_at(link, height)
             if link is self._queue.link:
                 self._anchor.advance(height, block_id)
-
-    def _unawaited(self, entries: Iterable[QueueEntry]) -> list[QueueEntry]:
-        return [each for each in entries if self._queue.awaited.keys().isdisjoint(each.open.keys())]
 
 
 def _ids_with(states: States, *names: str) -> list[str]:

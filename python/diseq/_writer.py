@@ -230,8 +230,8 @@ class Writer:
         self._refusals.failures[node], self._review_at = error, -math.inf
 
     async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
-        if link.is_behind and not (entries := list(takewhile(self._needs_no_verdict, entries))):
-            why = 'is behind the chain, so it cannot tell whether a message repeats an earlier one'
+        if not link.is_at_tip and not (entries := list(takewhile(self._needs_no_verdict, entries))):
+            why = 'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat'
             self._end(link, BusyError(f'{link.node.url} {why}', code='behind', node=link.node.url))
             return
         if not all(map(self._is_intact, entries)):
@@ -261,18 +261,22 @@ class Writer:
             self._end(link, error)
 
     async def _post(self, link: Link, request: Request, entries: list[QueueEntry]) -> Response:
-        """Counts each repeat after another node's refusal as a copy: a proxy may have tried the named node first."""
+        """Counts each repeat as a copy: a proxy's, which the node marks, and the client's own after another node's
+        refusal, because a proxy may have tried the named node first."""
         statuses: list[int] = []
+        request, repeat_count = replace(request, statuses=statuses, id=next(link.request_ids)), 0
         try:
             async with self._turn_at(link):
-                return await self._failover.respond(link.node, replace(request, statuses=statuses))
+                response = await self._failover.respond(link.node, request)
+            repeat_count = int('diseq-repeated' in response.headers)
+            return response
         finally:
-            repeat_count = sum(each != 401 for each in statuses[:-1])
+            repeat_count += sum(each != 401 for each in statuses[:-1])
             for entry in entries if repeat_count else ():
                 self._queue.add_copies(entry, repeat_count)
 
     def _needs_no_verdict(self, entry: QueueEntry) -> bool:
-        return bool(entry.copies) or not any(map(self._queue.duplicates.is_judged, entry.messages))
+        return entry.call is None or not any(map(self._queue.duplicates.is_judged, entry.messages))
 
     def _is_intact(self, entry: QueueEntry) -> bool:
         """A client without a genesis file can check signatures only once a node has named its chain."""

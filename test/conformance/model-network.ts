@@ -170,7 +170,12 @@ export class ModelNetwork extends EventEmitter {
     else reply(response, 200, this.blocks.headerProof(height))
   }
 
-  async #submit(node: ModelNode, response: ServerResponse, inputs: readonly Input[], query: URLSearchParams) {
+  async #submit(
+    node: ModelNode,
+    response: ServerResponse,
+    inputs: readonly Input[],
+    query: URLSearchParams,
+  ): Promise<void> {
     const { fault } = node
     const [isGroup, since] = [query.has('group'), query.has('since') ? Number(query.get('since')) : null]
     const messages = inputs.map(({ data, ...rest }) => this.#register({ text: atob(data), ...rest }))
@@ -201,6 +206,10 @@ export class ModelNetwork extends EventEmitter {
     const ticket = node.tickets[node.instance]?.push(ids) ?? 0
     this.emit(`${node.name} accepts`)
     if (fault === 'loses-reply') return void response.destroy()
+    if (fault === 'retried') {
+      if (response.req.headers['diseq-request']) response.setHeader('diseq-repeated', 'true')
+      return this.#submit(node, response, inputs, query)
+    }
     if (fault === 'reposted')
       return refuse(response.setHeader('diseq-node', 'other'), { status: 412, code: 'other-node' })
     if (fault === 'slow') await this.#hold(node, response, () => false, 2_000)
@@ -276,7 +285,7 @@ export class ModelNetwork extends EventEmitter {
 
   #nameSettled(node: ModelNode, response: ServerResponse): void {
     if (node.release === '0.9.0') return
-    const isHonest = node.claims !== 'watermark' && node.claims !== 'position' && node.claims !== 'tip'
+    const isHonest = !['watermark', 'settled', 'position', 'tip'].includes(node.claims ?? '')
     let [settled, dropped] = [0, 0]
     for (const ids of node.tickets[node.instance] ?? []) {
       const open = ids.filter((id) => isHonest && !this.blocks.positionOf(id, 1, this.#tipOf(node)))

@@ -35,6 +35,8 @@ export type Fault =
   | 'loses-reply'
   /** Keeps messages, but a load balancer repeats the request at another node, and returns that one's 412. */
   | 'reposted'
+  /** Keeps messages, but a proxy loses the response, and repeats the request there. */
+  | 'retried'
   /** Keeps no message, and repeats its last acknowledgement, as a cache would. */
   | 'repeats'
   /** The response to every write. */
@@ -48,6 +50,8 @@ export type Claim =
   | 'tip'
   /** Every ticket has settled. Asked by id, it reports each message as pending. */
   | 'watermark'
+  /** The same, but asked by id, it tells the truth. */
+  | 'settled'
   | 'expired'
   | 'refused'
   /** It responds to every lookup with 412, as if it had restarted. */

@@ -136,10 +136,11 @@ class Stage {
     const [kind, value] = Object.entries(step)[0] as [string, never]
     const network = this.#network
     const kinds: Record<string, (value: never) => unknown> = {
-      send: async (texts: Text | Text[]) => {
-        for (const text of [texts].flat())
-          await this.#call(step, { method: 'send', messages: [messageOf(text)] })
-      },
+      send: (texts: Text | Text[]) =>
+        this.#limitRequests(step, async () => {
+          for (const text of [texts].flat())
+            await this.#call(step, { method: 'send', messages: [messageOf(text)] })
+        }),
       sendMany: (texts: Text[]) => this.#call(step, { method: 'sendMany', messages: texts.map(messageOf) }),
       sendGroup: (texts: Text[]) => this.#call(step, { method: 'sendGroup', messages: texts.map(messageOf) }),
       sendAndWait: (text: Text) =>
@@ -178,12 +179,7 @@ class Stage {
         let count = 0
         network.on(event, () => ++count === (step.time ?? 1) && step.do?.map((each) => this.run(each)))
       },
-      pauseMs: async (ms: number) => {
-        const before = network.requestCount
-        await pause(ms)
-        const count = network.requestCount - before
-        assert.ok(count <= (step.maxRequests ?? Infinity), `${count} requests in ${ms} ms`)
-      },
+      pauseMs: (ms: number) => this.#limitRequests(step, () => pause(ms)),
       expect: (wanted: Fields) => assert.deepEqual(this.#observe(wanted), wanted),
       until: (wanted: Fields) => eventually(() => this.#observe(wanted), wanted),
     }
@@ -199,6 +195,13 @@ class Stage {
     return this.#warnings
       .filter((each) => each.includes(`${this.#network.host}/`))
       .flatMap((each) => each.match(/[\da-f]{64}/g) ?? [])
+  }
+
+  async #limitRequests(step: Step, run: () => Promise<void>): Promise<void> {
+    const before = this.#network.requestCount
+    await run()
+    const count = this.#network.requestCount - before
+    assert.ok(count <= (step.maxRequests ?? Infinity), `${count} requests during ${JSON.stringify(step)}`)
   }
 
   #read(step: Step, given: Fields): Promise<void> {

@@ -88,7 +88,7 @@ export interface Connection {
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>
-  /** Ends running and later calls with ClientError `aborted`, and waits until the messages of the calls that have succeeded
+  /** Ends running and later calls with ClientError `aborted`, and waits until all messages that a node may have
    *  are final. A running consumer without `to` ends without an error. `await using` calls it.
    *  @throws ClientError with the `ids` that are not final, as `Client.flush` does. */
   close(options?: CallLimits): Promise<void>

@@ -155,6 +155,12 @@ export class Entry {
     return false
   }
 
+  /** Keeps it from an address until this time at least. */
+  pause(node: string, untilMs: number): void {
+    this.pauses ??= new Map()
+    this.pauses.set(node, Math.max(untilMs, this.pauses.get(node) ?? untilMs))
+  }
+
   /** Records a request that is about to be sent. */
   beginWrite(anchorHeight: number): void {
     if (this.copies++ === 0) this.firstHeight = anchorHeight + 1

@@ -173,7 +173,7 @@ export class Lane {
     link: Link | undefined,
     result: Leaving | ClientError | undefined,
   ): Promise<unknown> {
-    const { context, queue } = this.#sending
+    const { context } = this.#sending
     const { failures } = this.#options
     const error = result instanceof ClientError ? result : undefined
     if (link?.hasAcknowledged) failures.noteKnownNodes()
@@ -198,11 +198,10 @@ export class Lane {
     this.#avoided.clear()
     this.#order = [...this.#order.filter((other) => other !== node), node]
     const thrown = await failures.note(node, error, link?.refused)
-    if (
-      error !== undefined ||
-      isRenewal ||
-      [...(link?.refused.keys() ?? [])].some((entry) => queue.has(entry))
-    )
+    // A failure pauses the address. A refusal pauses only its entries there, so that other namespaces go on.
+    for (const entry of link?.refused.keys() ?? [])
+      entry.pause(node, context.now() + (entry.callers.size > 0 ? pauseMs : patienceMs))
+    if (error !== undefined || isRenewal)
       this.#retryAtMs.set(node, context.now() + (error instanceof Busy ? error.waitMs : pauseMs))
     return thrown
   }

@@ -31,8 +31,10 @@ export interface Handshake {
   readonly node: string
   readonly nodeId: string | undefined
   readonly isReady: boolean
-  /** Whether the node knows of blocks that it lacks. */
-  readonly isBehind: boolean
+  /** Whether the node knows that it has the latest blocks. Any other may take a repeat for a new message. */
+  readonly isAtTip: boolean
+  /** False for a node of release 0.9.0, which lets no browser send the header `diseq-request`. */
+  readonly marksRepeats: boolean
   /** False for a node of release 0.9.0 at which the account may read nothing, because its proofs contain the messages. */
   readonly canProve: boolean
 }
@@ -53,9 +55,10 @@ export async function shakeHands(
   const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
-  const { isReady, isBehind } = bodyOf<{ readonly isReady?: boolean; readonly isBehind?: boolean }>(status)
-  const found = { node, nodeId, isReady: isReady !== false, isBehind: isBehind === true }
-  if (anchor.sets === undefined || status.settled !== undefined) return { ...found, canProve: true }
+  const { isReady = true, isAtTip = isReady } = bodyOf<{ isReady?: boolean; isAtTip?: boolean }>(status)
+  const hasTickets = status.settled !== undefined
+  const found = { node, nodeId, isReady, isAtTip, marksRepeats: hasTickets }
+  if (anchor.sets === undefined || hasTickets) return { ...found, canProve: true }
   const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)
   return { ...found, canProve: account === undefined || bodyOf<AccountReply>(account).read !== 'none' }
 }
@@ -98,7 +101,7 @@ export class Link implements QueueReader {
   readonly node: string
   readonly nodeId: string | undefined
   readonly canProve: boolean
-  readonly isBehind: boolean
+  readonly isAtTip: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
   /** The entries that it has acknowledged, in order, with their tickets: Infinity if it gave none. */
@@ -123,12 +126,14 @@ export class Link implements QueueReader {
   readonly #wants: (entry: Entry) => boolean
   readonly #ended: AbortController
   readonly #context: CallContext
+  readonly #name: string | undefined
+  #writeCount = 0
   #lastCall = Number.POSITIVE_INFINITY
 
   /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
   constructor(
     sending: Sending,
-    { node, nodeId, canProve, isBehind }: Handshake,
+    { node, nodeId, canProve, isAtTip, marksRepeats }: Handshake,
     { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
   ) {
     const { context, queue } = sending
@@ -136,7 +141,8 @@ export class Link implements QueueReader {
     this.node = node
     this.nodeId = nodeId
     this.canProve = canProve
-    this.isBehind = isBehind
+    this.isAtTip = isAtTip
+    this.#name = marksRepeats ? Math.random().toString(36).slice(2) : undefined
     this.startedAtMs = this.activeAtMs = context.now()
     this.headSinceMs = earlier?.headSinceMs ?? this.startedAtMs
     this.#wants = wants
@@ -150,6 +156,16 @@ export class Link implements QueueReader {
 
   get signal(): AbortSignal {
     return this.#ended.signal
+  }
+
+  /** Whether a message leaves the queue only with a proof (protocol CL11). */
+  get isProving(): boolean {
+    return this.canProve && this.sending.anchor.sets !== undefined
+  }
+
+  /** Names a write, so that the node can tell if a proxy repeats it (protocol CL4). */
+  nextRequestId(): string | undefined {
+    return this.#name && `${this.#name}/${++this.#writeCount}`
   }
 
   /** Runs requests to the link's node. @throws ClientError, also if the node is frozen while another responds. */

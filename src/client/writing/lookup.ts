@@ -1,4 +1,4 @@
-// Asks nodes what has become of messages. With a genesis file, a position that a caller will get is proven (protocol CL11).
+// Asks nodes what has become of messages. With a genesis file, positions are proven (protocol CL11).
 import { verifyFinality } from '../../proofs/index.ts'
 import { heightOfPositionsProof, verifyPositions } from '../../proofs/positions.ts'
 import type { MessageId } from '../../types/index.ts'
@@ -16,7 +16,7 @@ import type { Anchor, BlockName } from './anchor.ts'
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
 /** A node of release 0.9.0 proves one message per request. So that callers see progress, a lookup proves only this many. */
-const singleProofsMax = 100
+export const singleProofsMax = 100
 
 export interface KnownState extends Omit<MessageState, 'state'> {
   readonly state: MessageState['state'] | 'unknown'

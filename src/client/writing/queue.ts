@@ -93,7 +93,9 @@ export class Queue {
   /** Call after each request that had the entry. It may have been accepted, or have turned out to have no copy. */
   afterWrite(entry: Entry, node: string): void {
     if (entry.isAccepted) this.#accept(entry, node)
-    else if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
+    if (!entry.hasFailed || entry.copies > 0) return
+    this.#remove(entry)
+    for (const caller of entry.callers) if (caller.goal === 'flush') caller.resolve(entry.states)
   }
 
   /** Records settled states, and retires the entry if none is left open. The anchor must have reached their blocks.

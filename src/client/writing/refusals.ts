@@ -85,14 +85,9 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
     halve(link, parts)
     return
   }
-  for (const { entry } of group) pause(entry, [link.node], nowMs + error.waitMs)
+  for (const { entry } of group) entry.pause(link.node, nowMs + error.waitMs)
   link.activeAtMs = nowMs + error.waitMs
   if (isTooLong) link.refuse(alike(link, first, undefined), error)
-}
-
-function pause(entry: Entry, nodes: readonly string[], untilMs: number): void {
-  entry.pauses ??= new Map()
-  for (const node of nodes) entry.pauses.set(node, untilMs)
 }
 
 /** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */
@@ -159,7 +154,7 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
     const nowMs = context.now()
     entry.refusals = undefined
     entry.stuckSinceMs ??= nowMs
-    pause(entry, context.nodes, nowMs + pollMs)
+    for (const node of context.nodes) entry.pause(node, nowMs + pollMs)
     // A node accepts a group again once the batch that holds it is final.
     const mayPass = error.problemCode === 'not-a-group' && nowMs - entry.stuckSinceMs < context.busyTimeoutMs
     if (!entry.isAcknowledged && !mayPass) queue.fail(entry, error)

@@ -107,7 +107,8 @@ export class Sender implements Sending {
   /** See `Client.flush`. */
   async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
     const { context, queue } = this
-    const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged && !hasFailed)
+    // The entry of a failed call is in the queue only while a node may have it.
+    const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged || hasFailed)
     if (entries.length === 0 && queue.lost.size === 0) return
     // Another flush may end first, and clear these.
     const lostBefore = [...queue.lost.keys()]

@@ -1,11 +1,10 @@
 // A link's watcher: finds out which of the entries that the node holds are settled. It never resends. If the node has lost
 // an entry, the link ends, and the next one starts at the head of the queue.
-import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
 import { pollMs } from '../core/retries.ts'
 import type { Entry } from './entry.ts'
 import type { Link } from './link.ts'
-import { type KnownState, lookUp, maxMessagesPerRequest } from './lookup.ts'
+import { type KnownState, lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
 import { idsOf, type Part, settleAll, withSecondOpinion } from './refusals.ts'
 
 /** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
@@ -41,8 +40,8 @@ export async function askAboutAwaited(link: Link): Promise<void> {
   if (parts.length > 0) await ask(link, parts, { isAwaited: true })
 }
 
-/** Retires the entries that nobody awaits. The watermark covers them at no cost, but it is shared by all of the node's
- *  clients, so another's message can hold it back.
+/** Retires the entries that nobody awaits. Without a genesis file, the watermark covers them at no cost. It is shared by
+ *  all of the node's clients, so another's message can hold it back.
  *  @returns whether it is late in that way, so that the next sweep should ask by id. */
 export async function sweep(link: Link, isWatermarkLate = false): Promise<boolean> {
   const { context } = link.sending
@@ -56,39 +55,39 @@ export async function sweep(link: Link, isWatermarkLate = false): Promise<boolea
       wasLate = !link.held.has(oldest as Entry) && ticket > (link.watermark?.ticket ?? -1)
     }
   }
-  const { ticket: settled = -1, dropped = -1 } = link.watermark ?? {}
-  const isCovering = await retireCovered(link)
+  const { watermark } = link
+  link.watermark = undefined
+  const { ticket: settled = -1, dropped = -1 } = watermark ?? {}
+  const isCovering = (link.held.get(firstOf(link, isUnawaited) as Entry) ?? Infinity) <= settled
+  if (watermark !== undefined && !link.isProving) await retireCovered(link, watermark)
   const isLate = wasLate || (isWatermarkLate && !isCovering)
+  // If proofs are needed, the watermark only says which entries are worth asking about.
+  const doubtedUpTo = link.isProving ? settled : Math.min(settled, dropped)
   const needsId = (entry: Entry) => {
     const ticket = link.held.get(entry) ?? 0
-    return isUnawaited(entry) && (isLate || ticket === Infinity || ticket <= Math.min(settled, dropped))
+    return isUnawaited(entry) && (isLate || ticket === Infinity || ticket <= doubtedUpTo)
   }
-  for (let isFull = true; isFull; ) {
+  for (let hasMore = true; hasMore; ) {
     const parts = partsOf(link.held.keys(), needsId)
-    if (parts.length === 0) break
-    await ask(link, parts, { isAwaited: false })
-    isFull = !link.held.has((parts.at(-1) as Part).entry) && idsOf(parts).length > maxMessagesPerRequest / 2
+    const hasProgress = parts.length > 0 && (await ask(link, parts, { isAwaited: false }))
+    const isCallerWaiting = firstOf(link, (entry) => link.isAwaited(entry)) !== undefined
+    hasMore = hasProgress && !isCallerWaiting && idsOf(parts).length > singleProofsMax
   }
   return isLate
 }
 
-/** Uses up the link's watermark. @returns whether it has covered an entry. */
-async function retireCovered(link: Link): Promise<boolean> {
-  const { watermark, held, node } = link
+async function retireCovered(link: Link, watermark: Watermark): Promise<void> {
+  const { held, node } = link
   const { queue, anchor } = link.sending
-  link.watermark = undefined
-  if (watermark === undefined) return false
   const covered: Entry[] = []
   for (const [entry, ticket] of held)
     if (ticket > watermark.dropped && ticket <= watermark.ticket && !link.isAwaited(entry))
       covered.push(entry)
-  if (covered.length === 0) return false
-  await spotCheck(link, idsOf(partsOf([randomOf(covered)], () => true)))
+  if (covered.length === 0) return
   await link.ask((context) => anchor.reach(context, watermark))
   noteProgress(link, () => {
     for (const entry of covered) if (held.has(entry) && !link.isAwaited(entry)) queue.retire(entry, node)
   })
-  return true
 }
 
 function firstOf({ held }: Link, isWanted: (entry: Entry) => boolean): Entry | undefined {
@@ -117,15 +116,11 @@ async function ask(
   { isAwaited, waitMs = 0 }: { readonly isAwaited: boolean; readonly waitMs?: number },
 ): Promise<boolean> {
   const { queue, anchor } = link.sending
-  const query = { ids: idsOf(parts), isProven: isAwaited, waitMs }
+  const isProven = isAwaited || link.isProving
+  const query = { ids: idsOf(parts), isProven, waitMs }
   const lookup = await link.ask((context) => lookUp(context, anchor, query))
   link.watermark = lookup.watermark
   const states = await confirmed(link, parts, lookup.states)
-  if (!isAwaited)
-    await spotCheck(
-      link,
-      states.flatMap(({ id, state }) => (state === 'final' ? id : [])),
-    )
   let [position, hasProgress, lost] = [0, false, undefined as Entry | undefined]
   noteProgress(link, () => {
     for (const part of parts) {
@@ -135,7 +130,7 @@ async function ask(
       const openCount = own.filter(({ state }) => state === 'pending' || state === 'unknown').length
       if (link.held.has(entry) && own.some(({ state }) => state === 'unknown')) lost ??= entry
       // Positions without a proof must never reach a caller, who may begin to wait at any time.
-      if (openCount === own.length || (!isAwaited && (openCount > 0 || link.isAwaited(entry)))) continue
+      if (openCount === own.length || (!isProven && (openCount > 0 || link.isAwaited(entry)))) continue
       if (entry === link.held.keys().next().value && openCount > 0)
         link.headSinceMs = link.sending.context.now()
       hasProgress = true
@@ -144,22 +139,6 @@ async function ask(
   })
   if (lost !== undefined) throw lossOf(link, lost)
   return hasProgress
-}
-
-/** Messages that nobody awaits retire on the node's word, because proving each would cost much of the throughput. With a
- *  genesis file, one of them is proven at random, which exposes a node that discards messages. @throws ClientError */
-async function spotCheck(link: Link, ids: readonly MessageId[]): Promise<void> {
-  const { anchor } = link.sending
-  const { node } = link
-  if (anchor.sets === undefined || !link.canProve || ids.length === 0) return
-  const query = { ids: [randomOf(ids)], isProven: true }
-  const { states } = await link.ask((context) => lookUp(context, anchor, query))
-  if (states[0]?.state !== 'final')
-    throw new ClientError('bad-proof', `${node} cannot prove a message that it reports as final`, { node })
-}
-
-function randomOf<T>(items: readonly T[]): T {
-  return items[Math.floor(Math.random() * items.length)] as T
 }
 
 /** With a genesis file, one node's word never ends a message, because the program may then sign it again. An expiry counts

@@ -73,7 +73,7 @@ async function yieldToCallers(): Promise<void> {
 /** Keeps first writes from a node that could accept them, but could not give their callers the right result.
  *  @returns whether it has done so for one of `entries`. */
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
-  const { node, canProve, isBehind, sending } = link
+  const { node, canProve, isAtTip, sending } = link
   const refuse = (isUnfit: (entry: Entry) => boolean, error: ClientError) => {
     const isHeldBack = (entry: Entry) => !entry.isAcknowledged && isUnfit(entry)
     if (entries.some(isHeldBack)) link.refuse([...link.due].filter(isHeldBack), error)
@@ -85,8 +85,8 @@ function holdBack(link: Link, entries: readonly Entry[]): boolean {
       new ClientError('refused', sentence, { node, status: 403 }),
     )
   }
-  if (isBehind && sending.queue.refusesRepeats) {
-    const sentence = `${node} is catching up, so it cannot tell whether a message without a timestamp is a repeat`
+  if (!isAtTip && sending.queue.refusesRepeats) {
+    const sentence = `${node} may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat`
     const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
     refuse(({ plain }) => plain.length > 0, new Busy(new ClientError('busy', sentence, { node }), pause))
   }
@@ -129,10 +129,13 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
   const path = `/v1/messages?${options.isGroup ? 'group=true&' : ''}${readReceipt ? 'receipt=true&' : ''}since=${since}`
   let outcome: { readonly mayBeStored: boolean } | undefined = { mayBeStored: true }
   try {
-    const reply = await exchange(context, { path, json: `[${texts.join()}]` }).catch((error: unknown) => {
+    const request = { path, json: `[${texts.join()}]`, requestId: link.nextRequestId() }
+    const reply = await exchange(context, request).catch((error: unknown) => {
       outcome = { mayBeStored: !(error instanceof ClientError && isUnsent(error)) }
       throw error
     })
+    // The client has not seen the response to the proxy's earlier attempt.
+    if (reply.isRepeated) for (const { entry } of parts) entry.copies += 1
     if (reply.status >= 300) {
       outcome = { mayBeStored: reply.nodeId !== link.nodeId || !isStoringNothing(reply) }
       return reply

@@ -120,7 +120,7 @@ test('a wait refuses a position that its proof does not show', async () => {
     })
     await finalize()
     await sending
-    await diseq.close()
+    await assert.rejects(diseq.close(), { code: 'bad-proof' })
   }
 })
 
@@ -169,6 +169,23 @@ test('close waits until what was sent is final, or names what is not', async () 
     ids: [id],
     mayBecomeFinal: true,
   })
+})
+
+test('a request that a proxy repeats causes no duplicate, and hides none that was final before', async () => {
+  const { node, diseq, finalize } = await aNetwork((path, pass) =>
+    path === '/v1/messages' ? pass().then(pass) : pass(),
+  )
+  const submit = node.submitMessages.bind(node)
+  let count = 0
+  node.submitMessages = async (...args) => ({
+    ...(await submit(...args)),
+    duplicates: count++ > 0 ? [0] : [],
+  })
+  await Promise.all([
+    diseq.send(entry('a'), { wait: 'final' }),
+    waitFor('the repeat', () => count === 2).then(finalize),
+  ])
+  await assert.rejects(diseq.send(entry('a')), { code: 'duplicate' })
 })
 
 test('a process exits although its messages are pending, or its node has gone', async () => {
