@@ -103,7 +103,7 @@ class AsyncClient:
         await self._close(None, error)
 
     async def close(self) -> None:
-        """Ends the running calls with AbortedError, waits until all that a node may have is final, and closes the
+        """Ends the running calls with AbortedError, waits until what was sent is final, and closes the
         connections. A later call opens new ones. A running consumer without `last` ends without an error.
 
         Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from ._duplicates import Duplicates
-from ._errors import Error
+from ._errors import AbortedError, DeniedError, Error
 from ._failover import Patience, retry_time_of, warn_of_ids
 from ._link import STALL_SECONDS, Link
 from ._messages import MAX_REQUEST_MESSAGES, Message, size_of
@@ -34,7 +34,9 @@ class QueueEntry:
     since = 0
     """No copy is in a lower block."""
     is_acknowledged = False
-    """Its caller knows that it is sent, so its loss is reported."""
+    """Its caller knows that it is sent, so `close` waits for it, and its loss is reported."""
+    is_owed = False
+    """Its call has failed although the program still wanted it, as after a timeout, so `close` waits for it."""
     refused_at = math.inf
     patience: Patience | None = None
     """Starts once every address has refused it or has failed."""
@@ -77,7 +79,11 @@ class QueueEntry:
         return part
 
     def is_paused_at(self, node: Node) -> bool:
-        return node in self.refusals and retry_time_of(self.refusals[node], math.inf) > time.monotonic()
+        if (refusal := self.refusals.get(node)) is None:
+            return False
+        # A denial may end, and an acknowledged message is kept for that.
+        pause = STALL_SECONDS if self.is_acknowledged and isinstance(refusal, DeniedError) else math.inf
+        return retry_time_of(refusal, pause) > time.monotonic()
 
 
 class Queue:
@@ -117,7 +123,7 @@ class Queue:
             if entry.lowest_since < math.inf:
                 call.exposed_count = max(call.exposed_count, entry.start + len(entry.messages))
                 self.duplicates.note_unanswered(entry)
-            entry.call = None
+            entry.call, entry.is_owed = None, error is not None and not isinstance(error, AbortedError)
             if not (entry.copies and entry.open):
                 self.remove(entry)
         call.queued.clear()

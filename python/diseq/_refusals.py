@@ -81,7 +81,7 @@ class Refusals:
                 is_for_good = not all(isinstance(each, BusyError) for each in entry.refusals.values())
                 if call:
                     self._fail(entry, error, is_for_good)
-                if is_for_good and entry in queue.entries:
+                if is_for_good and entry in queue.entries and not self._is_kept(entry):
                     hopeless[entry] = self._credible(entry, error)
         if hopeless:
             errors = {each: error for entry, error in hopeless.items() for each in entry.open}
@@ -92,6 +92,12 @@ class Refusals:
             groups = [each for each in groups if each.refusals[link.node].code == 'not-a-group']
             await self._watcher.retire_final(link, [each for each in groups if each not in hopeless])
             self._end_overdue(link, blockers)
+
+    def _is_kept(self, entry: QueueEntry) -> bool:
+        """A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and
+        loses it if a failed node comes back."""
+        is_denied = all(isinstance(each, DeniedError) for each in entry.refusals.values())
+        return entry.is_acknowledged and is_denied and len(entry.refusals) < len(self._failover.nodes)
 
     def _credible(self, entry: QueueEntry, error: Error) -> Error:
         is_alone = len(entry.rejections) < min(2, len(self._failover.nodes))

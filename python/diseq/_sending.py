@@ -122,7 +122,7 @@ class Sending:
             is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
             patience = GRACE_SECONDS if is_interrupted else max(self._failover.busy_timeout, _MIN_CLOSE_SECONDS)
             self._writer.wake()
-            await self._waits.flush(entries, patience)
+            await self._waits.flush([each for each in entries if each.is_acknowledged or each.is_owed], patience)
         except Error as error:
             if cause is None or isinstance(cause, SystemExit | GeneratorExit):
                 raise

@@ -39,6 +39,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.tasks_before = len(asyncio.all_tasks())
 
     async def asyncTearDown(self) -> None:
+        self.node.is_open.set()
         await self.client.close()
         await self.reader.close()
         await until(lambda loop=asyncio.get_running_loop(): len(asyncio.all_tasks(loop)) == self.tasks_before)  # noqa: B008

@@ -88,9 +88,9 @@ export interface Connection {
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>
-  /** Ends running and later calls with ClientError `aborted`, and waits until all messages that a node may have
-   *  are final. A running consumer without `to` ends without an error. `await using` calls it.
-   *  @throws ClientError with the `ids` that are not final, as `Client.flush` does. */
+  /** Ends running and later calls with ClientError `aborted`, and waits until what was sent is final, as
+   *  `Client.flush` does. A running consumer without `to` ends without an error. `await using` calls it.
+   *  @throws ClientError with the `ids` that are not final. */
   close(options?: CallLimits): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
   /** The genesis file, the checkpoint and the validator sets proven since, for `verifyProof`. @throws TypeError if there is none. */

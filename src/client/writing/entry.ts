@@ -75,6 +75,8 @@ export class Entry {
   isAcknowledged = false
   /** Whether its call has failed, so that an equal call is a retry. */
   hasFailed = false
+  /** Whether its call has failed although the program still wanted it, as after a timeout. */
+  isOwed = false
   /** The queue's call count when a caller last began to wait. Only later failures of nodes count against it. */
   askedAt: number
   /** Since when no node takes it, on the client's clock. */

@@ -3,7 +3,7 @@
 import type { MessageId } from '../../types/index.ts'
 import { areAdjacent } from '../../util/adjacent.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { ClientError, withOutcome } from '../core/errors.ts'
+import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import type { MessageState } from '../json/replies.ts'
 import { duplicateError } from './duplicates.ts'
@@ -138,7 +138,10 @@ export class Queue {
   leave(entry: Entry, caller: Caller, error: unknown): void {
     const ids = entry.isAcknowledged ? entry.states.map(({ id }) => id) : undefined
     const index = error instanceof ClientError ? error.index : undefined
-    if (caller.onAccepted !== undefined) this.#noteFailed(entry)
+    if (caller.onAccepted !== undefined) {
+      this.#noteFailed(entry)
+      entry.isOwed = !(error instanceof Cancelled)
+    }
     caller.reject(withOutcome(error, { ids, index, mayBecomeFinal: entry.copies > 0 }))
     if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
   }

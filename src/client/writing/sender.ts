@@ -108,7 +108,7 @@ export class Sender implements Sending {
   async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
     const { context, queue } = this
     // The entry of a failed call is in the queue only while a node may have it.
-    const entries = queue.entries.filter(({ isAcknowledged, hasFailed }) => isAcknowledged || hasFailed)
+    const entries = queue.entries.filter(({ isAcknowledged, isOwed }) => isAcknowledged || isOwed)
     if (entries.length === 0 && queue.lost.size === 0) return
     // Another flush may end first, and clear these.
     const lostBefore = [...queue.lost.keys()]
