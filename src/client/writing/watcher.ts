@@ -67,7 +67,7 @@ export async function sweep(link: Link, isWatermarkLate = false): Promise<boolea
     const ticket = link.held.get(entry) ?? 0
     return isUnawaited(entry) && (isLate || ticket === Infinity || ticket <= doubtedUpTo)
   }
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const parts = partsOf(link.held.keys(), needsId)
     const hasProgress = parts.length > 0 && (await ask(link, parts, { isAwaited: false }))
     const isCallerWaiting = firstOf(link, (entry) => link.isAwaited(entry)) !== undefined
