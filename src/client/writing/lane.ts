@@ -199,8 +199,7 @@ export class Lane {
     this.#order = [...this.#order.filter((other) => other !== node), node]
     const thrown = await failures.note(node, error, link?.refused)
     // A failure pauses the address. A refusal pauses only its entries there, so that other namespaces go on.
-    for (const entry of link?.refused.keys() ?? [])
-      entry.pause(node, context.now() + (entry.callers.size > 0 ? pauseMs : patienceMs))
+    link?.pauseRefused(pauseMs)
     if (error !== undefined || isRenewal)
       this.#retryAtMs.set(node, context.now() + (error instanceof Busy ? error.waitMs : pauseMs))
     return thrown

@@ -206,6 +206,13 @@ export class Link implements QueueReader {
     this.#lastCall = Math.min(this.#lastCall, this.sending.queue.callCount)
   }
 
+  /** Keeps the refused entries from this address for a while, and for longer if nobody waits for them. */
+  pauseRefused(pauseMs: number): void {
+    const nowMs = this.sending.context.now()
+    for (const entry of this.refused.keys())
+      entry.pause(this.node, nowMs + (entry.callers.size > 0 ? pauseMs : patienceMs))
+  }
+
   /** Takes back an entry that the node has acknowledged, and now reports as refused. */
   revoke(entry: Entry, error: ClientError): void {
     if (this.held.delete(entry)) this.due.add(entry)
