@@ -97,7 +97,7 @@ export DISEQ_HOME=/var/lib/diseq`)
         '--restic-repository sftp:backup.anna.example:diseq --restic-password-file backup.password'
       // The second restore is into a home that the node's user owns.
       await spare.type(`diseq service restore ${flags}; rm -r /var/lib/diseq/database; diseq service restore ${flags}
-        cp /etc/diseq/app.token .; diseq access confirm; diseq signing resume --now
+        cp /etc/diseq/app.token .; diseq access confirm; diseq signing resume --now --yes
         diseq service install; systemctl stop diseq-changes.timer`)
     })
     await spare.type('cat /etc/diseq/{diseq.env,other.token}', 'DISEQ_MAX_PEERS=19', 'hush')
@@ -107,7 +107,10 @@ export DISEQ_HOME=/var/lib/diseq`)
   async 'the node does not start without its settings, or with a line that systemd skips'(story) {
     const anna = story.server('anna')
     await anna.type('systemctl stop diseq; mv /etc/diseq/diseq.env .; ! systemctl start diseq')
-    await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env: settings file not found…')
+    await anna.type(
+      'systemctl stop diseq; ! diseq service install',
+      'diseq: /etc/diseq/diseq.env: settings file not found…',
+    )
     await anna.type(
       '(cat diseq.env; echo export DISEQ_PEX=off) > /etc/diseq/diseq.env; systemctl restart diseq',
     )
@@ -203,7 +206,7 @@ export DISEQ_HOME=/var/lib/diseq`)
       echo DISEQ_MAX_PEERS=17 > /mnt/large/node.env; ln -sf /mnt/large/node.env /etc/diseq/diseq.env`)
     await assertRecovery(anna)
     await anna.type(
-      `unshare -m bash -ec 'cp /etc/diseq/backup.password .; for path in /etc/diseq /etc/systemd/system /mnt/large; do mount -t tmpfs none $path; done
+      `unshare -m bash -ec 'cp /etc/diseq/backup.password .; for path in /etc/diseq /var/lib/diseq /mnt/large; do mount -t tmpfs none $path; done
         ${restore.replace('/etc/diseq/', '')}; cat /etc/diseq/diseq.env'; rm -r /var/lib/trial`,
       'DISEQ_MAX_PEERS=17',
     )
@@ -221,6 +224,51 @@ export DISEQ_HOME=/var/lib/diseq`)
       writeFileSync(anna.pathOf('/root/sample.env'), file)
       assert.equal(await anna.type('systemctl start sample; cat value'), `${value}\n`, file)
     }
+  },
+
+  async 'the accounts and a passphrase move to the settings directory'(story) {
+    const anna = story.server('anna')
+    await anna.type(`systemctl stop diseq; mv /var/lib/diseq/accounts.yaml /etc/diseq/; echo hush > /etc/diseq/passphrase
+export DISEQ_PASSPHRASE_FILE=/etc/diseq/passphrase
+      echo DISEQ_ACCOUNTS_FILE=/etc/diseq/accounts.yaml >> /etc/diseq/diseq.env
+      DISEQ_PASSPHRASE_FILE=/etc/diseq/passphrase diseq keys --encrypt`)
+    await story.follow('anna', 'docs/run/service.md', 'Keep the accounts or a passphrase in /etc/diseq')
+    await anna.type('systemctl stop diseq-changes.timer')
+    await assertRecovery(anna)
+  },
+
+  async 'after a killed restore, neither the node nor the job runs until it is repeated'(story) {
+    const anna = story.server('anna')
+    const restoreHome = `diseq service restore --restic-repository ${repository} --restic-password-file /etc/diseq/backup.password`
+    await story.whenSettled(async () => {
+      await anna.type('systemctl stop diseq; systemctl start diseq-backup; rm -r /var/lib/diseq/*')
+      const snapshots = await anna.type(`ls ${repository}/snapshots`)
+      await withRestic(anna, '[ $1 != dump ] || { /usr/bin/restic "$@"; kill -KILL $PPID; exit; }', () =>
+        anna.type(`! ${restoreHome}`),
+      )
+      await anna.type('systemctl start diseq || true; ! systemctl start diseq-backup')
+      await anna.until('systemctl is-failed diseq && journalctl -u diseq -o cat', '…restore is unfinished…')
+      await anna.type('! diseq service install', 'diseq: …restore is unfinished…')
+      assert.equal(await anna.type(`ls ${repository}/snapshots`), snapshots)
+      await anna.type(
+        `${restoreHome}; diseq access confirm; diseq signing resume --now --yes; diseq service install`,
+      )
+    })
+    await waitFor('the alarm ends', async () => (await statusOf(anna)).backup?.problem === null)
+  },
+
+  async "with --no-node, the timer backs up another user's home after a change"(story) {
+    const anna = story.server('anna')
+    await anna.type(`diseq service uninstall; chown -R 1234:1234 /var/lib/diseq; chgrp 1234 /etc/diseq/{,accounts.yaml,passphrase}
+      systemd-run --unit container --uid 1234 --gid 1234 -p EnvironmentFile=/etc/diseq/diseq.env diseq start --home /var/lib/diseq`)
+    await anna.until('diseq status', 'voting key    signing')
+    await backsUpAfter(anna, () => anna.type('diseq service install --no-node'))
+    await anna.type(
+      '[ ! -e /etc/systemd/system/diseq.service ]; stat -c %u /var/backups/diseq/keys/node.seed',
+      '1234',
+    )
+    await backsUpAfter(anna, () => anna.type('diseq accounts remove prometheus'))
+    await anna.type('! grep prometheus /var/backups/diseq/accounts.yaml')
   },
 }
 
