@@ -1,7 +1,7 @@
 // An account's balance: a token bucket in bytes. A write starts once the balance covers its cost, or is full, and is then
 // charged whole. While a write waits, half of the refill is saved for it, so that smaller writes cannot starve it.
 
-export interface QuotaLimits {
+interface QuotaLimits {
   /** 0: closed. Infinity: unlimited. */
   readonly bytesPerDay: number
   readonly burstBytes: number

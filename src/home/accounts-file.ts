@@ -13,7 +13,7 @@ import { peerIds } from './option-types.ts'
 import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
 /** Each is guaranteed a connection. */
-export const accountPeersMax = 1_000
+const accountPeersMax = 1_000
 
 /** A new file, which admits nobody. */
 export const newAccountsText = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`

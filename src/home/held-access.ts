@@ -6,7 +6,7 @@ import { HomeError } from './home-error.ts'
 import { isThere, readTextFile } from './text.ts'
 
 /** Token hashes, peer ids and the names of anonymous entries, by their entry: `account NAME` or `peer ID`. */
-export type HeldAccess = Readonly<Record<string, readonly string[]>>
+type HeldAccess = Readonly<Record<string, readonly string[]>>
 
 export function heldAccessOf(file: AccountsFile | undefined, peers: readonly string[]): HeldAccess {
   const accounts = Object.entries(file?.accounts ?? {}).map(([name, { tokens = [], peers = [] }]) => [

@@ -59,7 +59,7 @@ export default [
     name: 'one-validator-ends-grace-period',
     patch: {
       file: 'network/peers/access.ts',
-      from: 'exceedsFaulty(thresholds, powerOf(powers, deniers))',
+      from: 'exceedsFaulty(thresholds, powerOf(powers, [...new Set(deniers)]))',
       to: 'deniers.length > 0',
     },
     killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
