@@ -97,7 +97,7 @@ async function makeChain(home: string): Promise<void> {
     chainId: 'bench',
   })
   const startedMs = performance.now()
-  for (let made = 0; made < messages; ) {
+  for (let made = 0; made < messages;) {
     const inBlock = Math.min(blockMessages, messages - made)
     const batches = Array.from({ length: Math.ceil(inBlock / batchMessages) }, (_, at) =>
       builder.batch(

@@ -47,7 +47,7 @@ await indexOf(world.chain)
 world.timeMs = terms.opensAt
 await openAuction({ ...world.reader(), ...terms })
 const proofs: string[] = []
-for (let from = 1; from <= builder.state.height; ) {
+for (let from = 1; from <= builder.state.height;) {
   const proof = JSON.stringify(await spanProofOf(world.chain, 'lot', { from, to: Infinity }))
   const verdict = verifySpans({ trust, proof })
   assertProven(verdict)

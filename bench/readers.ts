@@ -19,7 +19,7 @@ const url = `http://127.0.0.1:${port}`
 
 /** Reads the namespace from block `from` to `to`. */
 async function catchUp(to: number, encoding = 'gzip'): Promise<void> {
-  for (let from = 1; from <= to; ) {
+  for (let from = 1; from <= to;) {
     const path = `/v1/span-proofs?namespace=log&from=${from}&to=${to}`
     const reply = await fetch(url + path, { headers: { 'accept-encoding': encoding } })
     // The headers come first, and parsing the rest would only measure this script.

@@ -40,7 +40,7 @@ export async function measureSync(
   const seconds = () => (performance.now() - startedMs) / 1_000
   let firstSeconds: number | undefined
   let residentMaxBytes = 0
-  for (let here = 0; here < blocks; ) {
+  for (let here = 0; here < blocks;) {
     // The node does not listen yet, or is busy.
     here = await height().catch(() => here)
     if (here > 0) firstSeconds ??= seconds()
@@ -76,7 +76,7 @@ function sizeOf(folder: string): number {
 
 async function quietChain(chain: Syncing['chain']): Promise<Awaited<ReturnType<Syncing['chain']>>> {
   const deadlineMs = performance.now() + quietTimeoutMs
-  for (let last = await chain(); ; ) {
+  for (let last = await chain(); ;) {
     await pause(quietMs)
     const now = await chain()
     if (now.height === last.height) return now

@@ -64,7 +64,7 @@ function varint(value: number): number[] {
 }
 
 function appendRecord(path: string, record: Buffer): void {
-  for (let at = 0; at < record.length; ) {
+  for (let at = 0; at < record.length;) {
     const room = blockBytes - (statSync(path).size % blockBytes)
     if (room < headerBytes) {
       appendFileSync(path, Buffer.alloc(room))

@@ -81,7 +81,7 @@ export class Tickets {
   /** Closes tickets up to the first pending message. */
   #advance(inBlock?: ReadonlySet<MessageId>): void {
     const isLookingUp = this.#doubts.length > 0
-    for (let ticket = this.#oldest; ticket !== undefined && this.#hasLeftPool(ticket, inBlock); ) {
+    for (let ticket = this.#oldest; ticket !== undefined && this.#hasLeftPool(ticket, inBlock);) {
       this.#openIdCount -= ticket.ids.length
       this.#oldest = ticket.next
       // A dead ticket in the old generation would keep all later ones alive.

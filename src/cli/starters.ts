@@ -78,7 +78,7 @@ export function isAbandoned(env: Environment): boolean {
 /** Pids from the parent up to the nearest package runner; empty if no ancestor is one. */
 export function startersOf(parent: number, view: (id: number) => ProcessView | undefined): number[] {
   const ids: number[] = []
-  for (let id = parent; id > 1 && ids.length < depthMax; ) {
+  for (let id = parent; id > 1 && ids.length < depthMax;) {
     const found = view(id)
     if (found === undefined) return []
     ids.push(id)

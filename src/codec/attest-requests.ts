@@ -17,8 +17,7 @@ import { ByteWriter } from './writer.ts'
 
 /** A final block, or a namespace in final blocks. */
 export type AttestSubject =
-  | { readonly kind: 'block'; readonly height: Height }
-  | ({ readonly kind: 'batch' } & RangeQuery)
+  { readonly kind: 'block'; readonly height: Height } | ({ readonly kind: 'batch' } & RangeQuery)
 
 export type AttestRequest =
   /** With `isForAll`, the responder collects attestations from all validators. Without it, the responder answers only

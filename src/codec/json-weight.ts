@@ -45,7 +45,7 @@ export function weighJson(text: Uint8Array, maxParts: number): JsonWeight {
 /** Index of the closing quote. Strings make up most of a body, and `indexOf` skips them ten times faster. But a call
  *  costs as much as 30 bytes, so a text that is full of quotes must not cause one for each. */
 function endOfString(text: Uint8Array, start: number): number {
-  for (let at = start + 1; at < text.length; ) {
+  for (let at = start + 1; at < text.length;) {
     for (const stop = at + scannedBytes; at < stop; at += text[at] === backslash ? 2 : 1)
       if (text[at] === quote) return at
     const end = text.indexOf(quote, at)

@@ -4,10 +4,7 @@ import { keccak256 } from '../crypto/portable/ethereum.ts'
 
 /** An integer; a raw 32-byte word (`bytes32`, or an address left-padded with 12 zero bytes); `bytes`; `bytes32[]`. */
 export type AbiValue =
-  | number
-  | { readonly word: Uint8Array }
-  | Uint8Array
-  | { readonly words: readonly Uint8Array[] }
+  number | { readonly word: Uint8Array } | Uint8Array | { readonly words: readonly Uint8Array[] }
 
 const wordBytes = 32
 

@@ -50,7 +50,7 @@ function bytesFrom(bytes: Buffer, start: number, length: number): Body | undefin
 
 function chunksFrom(bytes: Buffer, start: number): Body | undefined {
   const parts: Buffer[] = []
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const sizeEnd = bytes.indexOf(lineEnd, at)
     if (sizeEnd < 0) return undefined
     const size = Number.parseInt(bytes.toString('latin1', at, sizeEnd), 16)

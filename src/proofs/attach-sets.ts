@@ -29,7 +29,7 @@ export async function linksUpTo(
   read: (after: Height) => Promise<unknown>,
 ): Promise<readonly SetLinkJson[]> {
   const found: SetLinkJson[] = []
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const { links } = ((await read(after)) ?? {}) as { links?: readonly SetLinkJson[] }
     if (!Array.isArray(links) || links.length === 0) return found
     for (const link of links) {

@@ -17,8 +17,7 @@ import { secretOf } from './shamir.ts'
 
 /** `invalid`: the sender dealt its key shares wrongly. No other answers could have opened it. */
 export type Outcome =
-  | { readonly verdict: 'opened'; readonly content: Uint8Array }
-  | { readonly verdict: 'invalid' | 'pending' }
+  { readonly verdict: 'opened'; readonly content: Uint8Array } | { readonly verdict: 'invalid' | 'pending' }
 
 export type Misplacement = Exclude<ReturnType<typeof placementIn>, 'placed'>
 

@@ -58,7 +58,7 @@ class Shrinker {
     let kept = parts
     for (let size = Math.max(1, Math.ceil(kept.length / 2)); kept.length > 0; size = Math.floor(size / 2)) {
       if (size < 1) break
-      for (let at = 0; at < kept.length; ) {
+      for (let at = 0; at < kept.length;) {
         const fewer = [...kept.slice(0, at), ...kept.slice(at + size)]
         const candidate = make(fewer)
         if (!(await this.#fails(candidate))) {

@@ -21,14 +21,7 @@ import { encodeVersion } from './records.ts'
 
 /** Key kinds whose writers add the checksum themselves. */
 type SealedKind =
-  | 'poolBatch'
-  | 'frame'
-  | 'evidence'
-  | 'logEntry'
-  | 'refusal'
-  | 'refusalOrder'
-  | 'messageFilter'
-  | 'summary'
+  'poolBatch' | 'frame' | 'evidence' | 'logEntry' | 'refusal' | 'refusalOrder' | 'messageFilter' | 'summary'
 /** Whether a value has the legacy form, without a checksum. */
 type IsOldForm = (value: Uint8Array) => boolean
 

@@ -112,7 +112,7 @@ async function* deleteSlice(
 /** The range before the oldest page of each level of the message index. */
 async function retiredPages(store: KeyValueStore): Promise<Bounds[]> {
   const ranges: Bounds[] = []
-  for (let rest = allOf('indexPage'); ; ) {
+  for (let rest = allOf('indexPage'); ;) {
     const first = await firstKey(store, rest)
     ranges.push({ gte: rest.gte, lt: first ?? rest.lt })
     const level = first?.[1] ?? 0xff

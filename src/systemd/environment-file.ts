@@ -21,7 +21,7 @@ const assignment = new RegExp(
 )
 
 function* entriesOf(file: string): Generator<Entry, void> {
-  for (let rest = file; rest !== ''; ) {
+  for (let rest = file; rest !== '';) {
     const entry = firstEntryOf(rest)
     yield entry
     rest = rest.slice(entry.text.length)

@@ -74,7 +74,7 @@ export class ForestLog {
     const { height, firstId, nextId, descriptorId } = checkpoint
     const log = new ForestLog({ first: firstId, next: nextId })
     const descriptors: Uint8Array[] = []
-    for (let id = descriptorId; id !== 0; ) {
+    for (let id = descriptorId; id !== 0;) {
       const descriptor = Uint8Array.from(pages.record(id))
       const previous = readU48(descriptor, 0)
       if (previous >= id) throw new TrieError({ code: 'bad-page', id })
@@ -254,7 +254,7 @@ function leafRecords(leaves: readonly Entry[]): Uint8Array[] {
 /** Undefined if a record is damaged. */
 function readLeaves({ first, next }: PageRange, pages: TriePages): LeafGroup | undefined {
   const leaves: NewLeaf[] = []
-  for (let id = first; id < next; ) {
+  for (let id = first; id < next;) {
     let bytes: Uint8Array
     try {
       bytes = Uint8Array.from(pages.record(id))

@@ -48,7 +48,7 @@ export function forestTop(closed: ForestNode, open: ForestNode, hash: Hasher): T
 export function stepsToHead(closed: ForestNode, open: ForestNode, index: number, hash: Hasher): ProofStep[] {
   const steps: ProofStep[] = [[false, { Root: rootToJson(forestTop(closed, open, hash)) }]]
   let children: ForestNode['children'] = [closed, open]
-  for (let rest = index; children !== undefined; ) {
+  for (let rest = index; children !== undefined;) {
     const isRight: boolean = rest >= children[0].tries
     if (isRight) rest -= children[0].tries
     const node: ForestNode = children[isRight ? 1 : 0]

@@ -12,7 +12,7 @@ const pieceBytes = 256 * 1024
 /** Serializes pages in chunks. All their child pages must already be numbered. */
 export function* packPages(pages: readonly Page[], firstId: number): Generator<PagePiece, void> {
   let id = firstId
-  for (let next = 0; next < pages.length; ) {
+  for (let next = 0; next < pages.length;) {
     const start = next
     let size = 0
     for (; next < pages.length && size < pieceBytes; next += 1) size += pages[next]?.storedBytes ?? 0

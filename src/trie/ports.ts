@@ -55,7 +55,7 @@ export interface TriePageSource {
 export function pagesOf({ firstId, bytes }: PagePiece): StoredPage[] {
   const pages: StoredPage[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + PAGE_LENGTH_BYTES
     const end = start + view.getUint16(at)
     pages.push({ id: firstId + at, bytes: bytes.subarray(start, end) })

@@ -23,9 +23,7 @@ export interface ProofLeaf {
   readonly data: JsonBytes | null
 }
 export type ProofNode =
-  | { readonly Root: ProofRoot }
-  | { readonly Branch: ProofBranch }
-  | { readonly Leaf: ProofLeaf }
+  { readonly Root: ProofRoot } | { readonly Branch: ProofBranch } | { readonly Leaf: ProofLeaf }
 
 /** A node and which child of the previous node it is: true for right. False for the root. */
 export type ProofStep = readonly [boolean, ProofNode]

@@ -246,7 +246,7 @@ export class StoredTrie {
     const key = bytes.subarray(0, HASH_BYTES)
     if (!this.#leadsTo(id, key, wanted.ownBit)) return
     // Go top down, or an ancestor could be evicted and reloaded with new references to its children.
-    for (let ref = this.#sideOf(key)?.below; ref !== undefined; ) {
+    for (let ref = this.#sideOf(key)?.below; ref !== undefined;) {
       const isWanted = ref.id === id
       if (ref.id !== undefined) {
         this.#dead.add(ref.id)

@@ -67,8 +67,7 @@ export interface ProvenTries {
 
 /** `tries` is undefined if the root is that of a single trie. */
 export type Verdict =
-  | { readonly ok: true; readonly tries?: ProvenTries }
-  | { readonly ok: false; readonly reason: ProofRefusal }
+  { readonly ok: true; readonly tries?: ProvenTries } | { readonly ok: false; readonly reason: ProofRefusal }
 
 /** Key (32 bytes) of a message's data in the trie. */
 export function keyOfData(data: Uint8Array): Uint8Array {

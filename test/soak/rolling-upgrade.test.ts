@@ -61,7 +61,7 @@ testWithLastRelease(
     const trust = trustGenesis((await first.get('/v1/genesis')).text)
     assert(trust.ok)
     const proven: string[] = []
-    for (let from = 1; from <= to; ) {
+    for (let from = 1; from <= to;) {
       const proof = await network
         .node(3)
         .json(`/v1/span-proofs?namespace=log&from=${from}&to=${to}&sets=true`)

@@ -33,7 +33,7 @@ export function aClock(startMs = 0) {
       return () => void timers.delete(timer)
     },
     async pass(durationMs: number) {
-      for (const endMs = nowMs + durationMs; nowMs < endMs; ) {
+      for (const endMs = nowMs + durationMs; nowMs < endMs;) {
         nowMs = Math.min(endMs, nowMs + 10)
         for (const timer of [...timers]) if (timer.atMs <= nowMs && timers.delete(timer)) timer.action()
         await turn()

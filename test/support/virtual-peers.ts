@@ -128,7 +128,7 @@ export class VirtualPeers {
     const queue: Packet[] = []
     let [unseenBytes, onRoom] = [0, () => {}]
     for (const [at, record] of records.entries())
-      for (let leftBytes = record.sizeBytes; leftBytes > 0 && !stream.isReset; ) {
+      for (let leftBytes = record.sizeBytes; leftBytes > 0 && !stream.isReset;) {
         const sizeBytes = Math.min(leftBytes, packetBytes)
         const sentBytes = this.#sentBytes.get(peer) ?? 0
         this.#sentBytes.set(peer, sentBytes + sizeBytes)

@@ -270,7 +270,7 @@ async function* tiedPages(
   }
   const patience = async (node: string, signal: AbortSignal) => {
     const walker = walkerOf(node)
-    for (let before = -Infinity; !signal.aborted && walker.walked - before >= walkedBlocksMin; ) {
+    for (let before = -Infinity; !signal.aborted && walker.walked - before >= walkedBlocksMin;) {
       before = walker.walked
       await sleep(hedgeMs, signal)
     }

@@ -55,7 +55,7 @@ export async function readUsage(context: CallContext, options: UsageOptions): Pr
       { node: first.node, status: 410, problemCode: 'pruned' },
     )
   const pages = [first.usage]
-  for (let { next } = first; next !== null; ) {
+  for (let { next } = first; next !== null;) {
     // Every page counts the same blocks, whichever node serves it.
     const page = await askPage(coverage, { namespaces: options.namespaces, from, to }, next)
     const { node, usage } = page

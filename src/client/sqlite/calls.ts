@@ -48,7 +48,7 @@ export class Calls {
       })
     }
     const until = async <Found>(find: () => Found | undefined): Promise<Found> => {
-      for (let attempt = 0; ; ) {
+      for (let attempt = 0; ;) {
         let ms: number
         try {
           const found = find()

@@ -92,7 +92,7 @@ function readItem(bytes: Uint8Array, at: number, depth: number): { item: Item; e
   if (end > bytes.length) return undefined
   if (!isList) return { item: bytes.subarray(start, end), end }
   const items: Item[] = []
-  for (let next = start; next < end; ) {
+  for (let next = start; next < end;) {
     const read = readItem(bytes, next, depth + 1)
     if (read === undefined || read.end > end) return undefined
     items.push(read.item)

@@ -183,7 +183,7 @@ export class RecordParser {
 
   /** @param laterBytes how many bytes follow in the same chunk. */
   #feed(bytes: Uint8Array, laterBytes: number, records: Uint8Array[]): void {
-    for (let at = 0; at < bytes.length && !this.#isTooLong; ) {
+    for (let at = 0; at < bytes.length && !this.#isTooLong;) {
       if (this.#length === undefined) {
         this.#length = this.#lengthAfter(bytes[at] ?? 0)
         at += 1

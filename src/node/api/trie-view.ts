@@ -64,7 +64,7 @@ async function waitForKey(options: TrieOptions, key: Uint8Array, signal: AbortSi
   })
   signal.addEventListener('abort', () => onBlock(), { once: true })
   try {
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const seen = blocks
       const { path, height } = await searchLatest(options, key, from)
       if (path !== undefined) return true

@@ -216,7 +216,7 @@ export class ProofMaker {
     const blocks: SelectionStepJson[] = []
     const isFull = () =>
       limit.leftBytes < 0 || limit.roomBytes < 0 || headers.length + 1 >= maxHeadersPerReply
-    for (let height = from; height <= jumps.to; ) {
+    for (let height = from; height <= jumps.to;) {
       const header = await headerAt(height)
       if (header === undefined) return undefined
       const found = isFull() ? undefined : await jumps.from(height)

@@ -79,7 +79,7 @@ export class LongRange {
   async #walk(to: Height, maySkip: (span: Span) => Promise<boolean>): Promise<Height | undefined> {
     const { pace, walkMaxBytes = defaultWalkMaxBytes } = this.#sources
     this.#leftBytes = walkMaxBytes
-    for (let height = this.#blocks.from; ; ) {
+    for (let height = this.#blocks.from; ;) {
       if (pace.isDue()) await pace.pause()
       const spans = this.#leftBytes < 0 ? [] : await this.#completeSpans(height, to)
       let span = spans.pop()

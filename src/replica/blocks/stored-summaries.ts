@@ -94,7 +94,7 @@ export class StoredSummaries {
     if ((await this.periodOf(this.#store.tip.height)) === undefined) return
     const [shortest] = spanLengths
     const [first, end] = [await this.firstHeight(), this.#store.tip.height + 1]
-    for (let height = Math.max(first, scan.from); height < end; ) {
+    for (let height = Math.max(first, scan.from); height < end;) {
       try {
         for (const at of (await this.leavesAt(height))?.keys() ?? []) await this.tableAt(height, at + 1)
       } catch (error) {

@@ -73,7 +73,7 @@ export class StateSync {
     const { replica, onJoined, lastResort, pollIntervalMs = defaultPollIntervalMs } = this.#options
     // Peers may have pruned the era at which the damaged database starts. A node that prunes therefore alternates
     // between that era and the newest one.
-    for (let isOldWanted = true, waitedMs = 0; !this.#pauses.isStopped; ) {
+    for (let isOldWanted = true, waitedMs = 0; !this.#pauses.isStopped;) {
       const isBehind = this.#isBehind() && !this.#mustKeepBlocks
       const maySkip: boolean =
         lastResort === undefined ? isBehind : await lastResort.isDue(isBehind, waitedMs)

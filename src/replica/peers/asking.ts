@@ -47,7 +47,7 @@ export async function followLinks(
   chain: LinkFollower<unknown>,
   linksAfter: (height: Height) => Promise<readonly SetLink[]>,
 ): Promise<void> {
-  for (let isExtended = true; isExtended && chain.linksAfter !== undefined; ) {
+  for (let isExtended = true; isExtended && chain.linksAfter !== undefined;) {
     const links = await linksAfter(chain.linksAfter)
     isExtended = links.filter((link) => unlessInvalid(chain.follow(link)) !== undefined).length > 0
   }

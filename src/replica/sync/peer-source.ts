@@ -73,7 +73,7 @@ export class PeerSource {
    *  @throws SourceEnded */
   async ask<T>(what: string, attempt: Attempt<T>, rounds = Number.POSITIVE_INFINITY): Promise<T> {
     const { clock, roundsMax = defaultRounds } = this.#options
-    for (let left = Math.min(roundsMax, rounds); !this.#isStopped; ) {
+    for (let left = Math.min(roundsMax, rounds); !this.#isStopped;) {
       const attempts = new Attempts(this.#options.transport)
       const result = this.isPaused ? undefined : await this.#round(what, attempt, attempts)
       if (result !== undefined) return result

@@ -258,7 +258,7 @@ export class ChainTrust implements LinkFollower<LinkedSet> {
     const { own } = this.#options
     if (this.lowest.height > own.tip.height || from === this.#searchedFrom) return undefined
     this.#searchedFrom = from
-    for (let height = from; height < this.lowest.height; ) {
+    for (let height = from; height < this.lowest.height;) {
       const blockId = own.idAt(height)
       if (blockId !== undefined) return { height, blockId, source: 'own' }
       height = Math.max(height + 1, height - from < sparseHeights ? 0 : own.firstHeight)

@@ -40,8 +40,7 @@ export interface OwnFacts {
 
 /** The verdict on something that a peer sent. */
 export type Checked<Value> =
-  | { readonly kind: 'accepted'; readonly value: Value }
-  | { readonly kind: 'invalid'; readonly reason: string }
+  { readonly kind: 'accepted'; readonly value: Value } | { readonly kind: 'invalid'; readonly reason: string }
 
 /** An honest peer may send something `unrelated`: it may know later sets than this node, or have other older links. */
 export type Judged<Value> = Checked<Value> | { readonly kind: 'unrelated' }

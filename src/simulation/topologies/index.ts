@@ -144,7 +144,7 @@ function isReliable({ byzantine, faults }: Scenario, node: number): boolean {
 
 /** Adds links until these nodes reach each other without any others. */
 function connect(graph: Graph, nodes: readonly number[], random: Random): void {
-  for (const root = random.pick(nodes); ; ) {
+  for (const root = random.pick(nodes); ;) {
     const reached = [root, ...graph.treeFrom(root, nodes, random).map(([, node]) => node)]
     const others = nodes.filter((node) => !reached.includes(node))
     if (others.length === 0) return

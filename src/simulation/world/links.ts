@@ -19,11 +19,7 @@ import type { CarriedRequest } from './wire.ts'
 
 /** A reference counts as a `proposal`, and the other records of its stream as `reference repair`. */
 export type CarriedKind =
-  | Frame['kind']
-  | 'garbage'
-  | 'heartbeat'
-  | 'reference repair'
-  | `${RequestName} ${'request' | 'reply'}`
+  Frame['kind'] | 'garbage' | 'heartbeat' | 'reference repair' | `${RequestName} ${'request' | 'reply'}`
 
 interface Transmission {
   readonly kind: CarriedKind

@@ -152,7 +152,7 @@ function arePagesWhole(
     onFile()
     // The node may have been writing the end of the last file, which every copy takes anew.
     const end = first === firsts.at(-1) ? Math.min(fileEnd, nextId) : fileEnd
-    for (let id = Math.max(first, firstId); id < end; ) {
+    for (let id = Math.max(first, firstId); id < end;) {
       const last = source.from(id).at(-1)
       if (last === undefined) return false
       id = nextPageId(last)

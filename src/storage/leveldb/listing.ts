@@ -23,7 +23,7 @@ export async function* listInSteps(directory: string, pattern: RegExp): AsyncGen
 
 /** `listInSteps` without pauses. */
 export async function namesIn(directory: string, pattern: RegExp): Promise<string[]> {
-  for (const steps = listInSteps(directory, pattern); ; ) {
+  for (const steps = listInSteps(directory, pattern); ;) {
     const step = await steps.next()
     if (step.done === true) return step.value
   }

@@ -140,7 +140,7 @@ export class Manifest implements LiveFiles {
     let count = 0
     for (const fragments of records) {
       const bytes = Buffer.concat(fragments)
-      for (const edit = new Cursor(bytes); !edit.isAtEnd; ) {
+      for (const edit = new Cursor(bytes); !edit.isAtEnd;) {
         this.#applyEntry(bytes, edit)
         if (++count % stepEntries === 0) yield
       }

@@ -111,7 +111,7 @@ function sequencesOf(fragments: readonly Buffer[]): { readonly first: number; re
 /** See leveldb/db/write_batch.cc. */
 export function operationsOf(fragments: readonly Buffer[]): WriteOperation[] {
   const operations: WriteOperation[] = []
-  for (const cursor = new Cursor(Buffer.concat(fragments).subarray(writeHeaderBytes)); !cursor.isAtEnd; ) {
+  for (const cursor = new Cursor(Buffer.concat(fragments).subarray(writeHeaderBytes)); !cursor.isAtEnd;) {
     const [type, key] = [cursor.fixed(1), cursor.bytes()]
     operations.push(type === putType ? { type: 'put', key, value: cursor.bytes() } : { type: 'del', key })
   }

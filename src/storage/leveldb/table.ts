@@ -158,7 +158,7 @@ function entriesOf(block: Buffer): (readonly [key: Buffer, value: Buffer])[] {
   const cursor = new Cursor(new Cursor(content).bytes(end))
   const entries: (readonly [Buffer, Buffer])[] = []
   let restart = end
-  for (let key = Buffer.of(); !cursor.isAtEnd; ) {
+  for (let key = Buffer.of(); !cursor.isAtEnd;) {
     const isRestart = restart < content.length - 4 && content.readUInt32LE(restart) === cursor.offset
     if (isRestart) restart += 4
     const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()]

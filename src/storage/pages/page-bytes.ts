@@ -62,7 +62,7 @@ function firstPageIn(chunk: Buffer, id: number): Uint8Array {
  *  is damaged. */
 function pagesIn(chunk: Buffer, id: number): StoredPage[] {
   const pages: StoredPage[] = []
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     // A damaged page is reported later, when the scan reaches it.
     const bytes = at === 0 ? pageIn(chunk, 0, id) : unlessDamaged(() => pageIn(chunk, at, id + at))
     if (bytes === undefined) break
@@ -91,7 +91,7 @@ function pageIn(chunk: Buffer, at: number, id: number): Uint8Array | undefined {
 
 export function setChecksums({ firstId, bytes }: PagePiece): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + PAGE_LENGTH_BYTES
     const end = start + view.getUint16(at)
     view.setUint32(end, checksumOf(bytes.subarray(start, end), firstId + at))

@@ -64,7 +64,7 @@ export class NodeRecordFile implements RecordFile {
       // Does not create the file: a directory entry that has not been fsynced could vanish in a power loss.
       const handle = this.#handle ?? (await this.#open())
       this.#assertUntouched()
-      for (let at = 0; at < bytes.length; ) at += (await handle.write(bytes, at)).bytesWritten
+      for (let at = 0; at < bytes.length;) at += (await handle.write(bytes, at)).bytesWritten
       this.#sizeBytes = (this.#sizeBytes ?? 0) + bytes.length
       if (!this.#writesThrough) await handle.datasync()
       this.#assertUntouched()

@@ -345,7 +345,7 @@ function readAt(path: string, { offset, length }: Reference): Uint8Array | strin
   try {
     descriptor = openSync(path, 'r')
     const value = Buffer.allocUnsafeSlow(length)
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       const read = readSync(descriptor, value, filled, length - filled, offset + filled)
       if (read === 0) return 'it is truncated'
       filled += read

@@ -96,7 +96,7 @@ test('the verifier accepts no forged proof under a checkpoint', async () => {
 
 /** Follows the nodes until they have nothing new. */
 async function follow(light: LightClient, { random, isReal }: Forgeries, what: string): Promise<void> {
-  for (let idleCount = 0; idleCount < 3; ) {
+  for (let idleCount = 0; idleCount < 3;) {
     const next = random.chance(0.5) ? light.nextHeaders() : light.nextBlocks(namespace)
     const blocks = await next.catch((error) =>
       error instanceof ClientError ? [] : assert.fail(`${what}: ${error}`),

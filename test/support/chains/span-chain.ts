@@ -148,7 +148,7 @@ export class SpanChain {
   /** Takes the longest jump at each height, and ends early after `steps` headers. */
   prove(namespace: string, from: number, to: number, { levels = 5, steps = Infinity } = {}) {
     const [headers, blocks]: [string[], object[]] = [[], []]
-    for (let height = from; ; ) {
+    for (let height = from; ;) {
       const isLast = height === to || headers.length + 1 === steps
       const span = this.#spans.findLast(
         ({ first, end, level, table }) =>

@@ -118,7 +118,7 @@ export class Program {
   /** Call once nothing is left to send. The client must come to rest. */
   async checkAtRest(): Promise<void> {
     const { clock } = this.#context
-    for (const endMs = clock.nowMs + restMaxMs; this.#work.length > 0 && clock.nowMs < endMs; )
+    for (const endMs = clock.nowMs + restMaxMs; this.#work.length > 0 && clock.nowMs < endMs;)
       await clock.sleep(500)
     if (this.#work.length > 0)
       this.violate('leftovers', `with nothing to send, it still has ${this.#work.join(', ')}`)

@@ -36,7 +36,7 @@ export class SynchronousCore {
   /** Lets time pass, waking the core whenever it asked for it. */
   at(nowMs: number, ...inputs: readonly Input[]) {
     const outputs = []
-    for (let wakeMs = this.state.synchrony?.wakeMs; wakeMs !== undefined && wakeMs <= nowMs; ) {
+    for (let wakeMs = this.state.synchrony?.wakeMs; wakeMs !== undefined && wakeMs <= nowMs;) {
       this.#nowMs = wakeMs
       outputs.push(...this.gets({ kind: 'woken' }))
       wakeMs = this.state.synchrony?.wakeMs

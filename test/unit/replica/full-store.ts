@@ -92,7 +92,7 @@ export function pagesOf(store: KeyValueStore): StoredPage[] {
   const view = new DataView(checkpoint.buffer, checkpoint.byteOffset)
   const [first, next] = [8, 16].map((at) => Number(view.getBigUint64(at)))
   const pages: StoredPage[] = []
-  for (let id = first ?? 0; id < (next ?? 0); ) {
+  for (let id = first ?? 0; id < (next ?? 0);) {
     const bytes = store.pages.get(id)
     if (bytes === undefined) throw new Error(`page ${id} is missing`)
     pages.push({ id, bytes })

@@ -62,7 +62,7 @@ class World {
   /** Runs until the target is reached or the time is over. Connected peers send their status every two seconds. */
   async run(forMs: number, heightOf: (peer: string) => Height = () => this.#target): Promise<void> {
     const endMs = this.nowMs + forMs
-    for (let nextMs = this.nowMs; this.nowMs < endMs && this.tip < this.#target; ) {
+    for (let nextMs = this.nowMs; this.nowMs < endMs && this.tip < this.#target;) {
       for (let round = 0; round < 8; round++) await turn()
       if (this.nowMs >= nextMs) {
         for (const peer of this.connected) this.sync.onPeerHeight(peer as PeerId, heightOf(peer))

@@ -48,7 +48,7 @@ export async function exportNamespace(
   const client = new Client({ nodes, withSets: needsSets(options) })
   terminal.endTornLine?.()
   const checked = checkerOf(options)
-  for (let from = first; from <= last; ) {
+  for (let from = first; from <= last;) {
     // An audit needs the header of the checkpoint's block, so no jump may cover it.
     const stop = (spans || selected.namespaces) && from <= pinned ? Math.min(pinned, last) : last
     const proof = await namespaceProofOf(client, selected, { from, limit: stop - from + 1 }, options)

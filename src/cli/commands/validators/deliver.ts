@@ -128,7 +128,7 @@ async function waitForIncoming(delivery: Delivery, { ready }: SetChange): Promis
       ? ' Incoming nodes do not admit each other, so if you know that it is running, list it in --without.'
       : ''
   const startedAt = performance.now()
-  for (let isReported = false; ; ) {
+  for (let isReported = false; ;) {
     const connected = new Set((await client.peers()).map(({ peerId }) => peerId))
     const missing = incoming.flatMap(({ index, validator }) => (connected.has(validator.peerId) ? [] : index))
     if (missing.length === 0) return
@@ -171,7 +171,7 @@ async function untilTaken(options: {
   const data = encodeSetChange(change)
   let timestamp = Math.floor(Date.now() / 1000)
   const deadline = performance.now() + takenMaxMs
-  for (let reported = ''; ; ) {
+  for (let reported = ''; ;) {
     const [state] = await own.client
       .send([{ data, namespace: validatorsNamespace, timestamp }], {
         isFinalAwaited: true,

@@ -43,7 +43,7 @@ export async function waitForAttesters(options: Options, waitMaxMs = 60_000): Pr
   terminal.note(
     `Waiting for "attest: on" at the node of ${who()}, which Ethereum contracts need before the change.`,
   )
-  for (const deadline = performance.now() + waitMaxMs; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + waitMaxMs; performance.now() < deadline;) {
     await sleep(pollMs)
     const claims = await claimsAt(options)
     missing = missing.filter(({ validator }) => claims.get(validator.peerId) !== true)

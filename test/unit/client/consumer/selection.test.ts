@@ -173,7 +173,7 @@ test('pages of any size add up to the whole selection', async () => {
   const index = await indexOf(chain)
   for (const maxBytes of [0, 100, 500, 2_000]) {
     const found: string[] = []
-    for (let from = 1; from <= blocks.length; ) {
+    for (let from = 1; from <= blocks.length;) {
       const proof = await chain.maker.selection(selectionOf(['a*', 'e']), { from, to: 99, maxBytes }, index)
       const page = verifySelection({ trust: chain.trust, proof, from })
       for (const { height, messages } of page.blocks)

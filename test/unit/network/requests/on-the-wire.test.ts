@@ -104,7 +104,7 @@ test('a slow reader holds the sender back, and gets every record', async (t) => 
   await there.handle('/idle', (stream) => stream.close())
   /** Resolves once a whole round trip has brought no more of the reply. */
   const untilStalled = async () => {
-    for (let before = Number.NEGATIVE_INFINITY; link.back.bytes - before > 1_000; ) {
+    for (let before = Number.NEGATIVE_INFINITY; link.back.bytes - before > 1_000;) {
       before = link.back.bytes
       await (await connection.newStream('/idle')).close()
     }

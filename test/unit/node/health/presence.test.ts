@@ -13,7 +13,7 @@ function aPresence({ isValidator = true } = {}) {
     elapsedMs: () => state.now,
   })
   const pass = (ms: number) => {
-    for (const until = state.now + ms; state.now < until; ) {
+    for (const until = state.now + ms; state.now < until;) {
       presence.poll()
       state.now += 1_000
     }
