@@ -1,7 +1,7 @@
 // A stream's resumable position. It names a block, because a rollback gives its height to another block.
 import { sha256Hex } from '#crypto'
 import { fromBase64, isHexOf } from '../../codec/index.ts'
-import { ClientError, isPruned } from '../core/errors.ts'
+import { ClientError, isPruned, rethrowNamingRoutes } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
@@ -58,6 +58,10 @@ export async function blockIdAt(
     if (!(error instanceof ClientError))
       throw new ClientError('bad-reply', `${node} sent a malformed header`, { node, cause: error })
     if (isPruned(error)) return 'pruned'
-    throw error
+    explainProxyRefusal(error)
   }
+}
+
+export function explainProxyRefusal(error: unknown): never {
+  rethrowNamingRoutes(error, 'a stream reach /v1/status and /v1/headers')
 }

@@ -8,7 +8,7 @@ import { type CallContext, forNode } from '../core/options.ts'
 import { withSignal, isTransient, pause, retry } from '../core/retries.ts'
 import type { FollowedBlock } from '../json/replies.ts'
 import { latestOf, otherWithBlock, Shortfall } from './latest.ts'
-import { blockIdAt, formatStreamCursor, type NamedBlock } from './stream-cursor.ts'
+import { blockIdAt, explainProxyRefusal, formatStreamCursor, type NamedBlock } from './stream-cursor.ts'
 import { readUpdates, type StreamUpdate, unreadableEvent } from './node-stream.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 
@@ -65,7 +65,7 @@ async function withStart(context: CallContext, range: StreamRange): Promise<Stre
     return { ...range, start: { height: height + 1, index: 0 }, known: { height, id: status.finalBlockId } }
   } catch (error) {
     if (context.signal?.aborted) return range
-    throw error
+    explainProxyRefusal(error)
   }
 }
 

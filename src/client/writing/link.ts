@@ -2,7 +2,7 @@
 // knows about it ends with the link. A node keeps the order of what it acknowledges, and a link gives it the queue from its
 // head, so every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
 import type { AccountReply } from '../../types/index.ts'
-import { ClientError, isDenied } from '../core/errors.ts'
+import { ClientError, isDenied, rethrowNamingRoutes } from '../core/errors.ts'
 import { bodyOf, type Reply } from '../core/exchange.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
@@ -69,9 +69,7 @@ function unlessTimeout(error: unknown): undefined {
 }
 
 function explainProxyRefusal(error: unknown): never {
-  if (!(error instanceof ClientError) || error.status !== 403 || error.problemCode !== undefined) throw error
-  const sentence = `${error.message}; a proxy must let a sender reach /v1/status, /v1/headers and /v1/messages/*`
-  throw new ClientError(error.code, sentence, error)
+  rethrowNamingRoutes(error, 'a sender reach /v1/status, /v1/headers and /v1/messages/*')
 }
 
 /** A proxy may hide the account. The proofs then show whether the node serves them. */

@@ -330,3 +330,17 @@ test('a stream reports its progress through a quiet namespace', async () => {
   await Array.fromAsync(client.stream({ from: 5, to: 90, namespace: 'a', onProgress }))
   assert.deepEqual(heights, [5, 90])
 })
+
+test('a stream names the routes that a proxy must pass, at its start and when it reconnects', async () => {
+  const fetch = async (url) => {
+    const [, from] = /stream\?from=(\d+)/.exec(String(url)) ?? []
+    if (from === undefined) return new Response('<html>', { status: 403 })
+    return new Response(block(Number(from)), { headers: { 'content-type': 'text/event-stream' } })
+  }
+  const client = new Client({ nodes: ['http://a'], fetch, sleep: async () => undefined })
+  for (const options of [{}, { from: 1, to: 3 }])
+    await assert.rejects(Array.fromAsync(client.stream(options)), {
+      status: 403,
+      message: /; a proxy must let a stream reach \/v1\/status and \/v1\/headers$/,
+    })
+})
