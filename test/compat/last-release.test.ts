@@ -2,7 +2,7 @@
 // against today's packages, in both languages. Today's tests change with the code, so they cannot show a broken promise.
 // To run a part: node --test --test-name-pattern=conformance test/compat/last-release.test.ts
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, describe, it, type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -12,17 +12,17 @@ import { clientPython, lacksPythonClient } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { childEnvironment, runProgram } from '../support/spawn.ts'
 import { lastReleaseWithTodaysPackages } from './last-release/checkout.ts'
-import { corrections } from './last-release/corrections.ts'
+import { corrections, pythonTests } from './last-release/corrections.ts'
 
-/** Patterns of the release's test files, without `test/` and `.test.ts`. Those of `replicate` are left out, because nearly
- *  all submit keys at version 0, which is refused now. test/full/earlier-replicas.test.ts follows that upgrade. */
+/** Patterns of the release's test files, without `test/` and `.test.ts`. The unit tests of replicas are left out in both
+ *  languages, because nearly all submit keys at version 0. Their guides and examples run, with the upgrade steps. */
 const patterns = [
   'unit/{client,connect,light}/*',
   'unit/{ethereum/calls,sealed/reader}',
   'unit/proofs/{forest,forged,honest,one-file,set-vectors,sets,spans,state-height,vectors}',
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
-  'full/cpu/private-data',
-  'full/{consumer,examples,interop,manual,position-file,process/temporary-network,python-package}',
+  'full/cpu/{ledger-rules,private-data}',
+  'full/{consumer,examples,interop,manual,outbox,position-file,process/temporary-network,python-package}',
 ]
 /** Titles of tests in those files that are about operators or the project's own tools, not about programs. */
 const leftOut = [
@@ -32,47 +32,76 @@ const leftOut = [
   'two customers share a network',
   'passes its unit tests, ruff and mypy',
   'becomes a wheel',
-  // These submit keys at version 0.
-  'keeps the ledger of the guide',
-  'shares a private namespace',
+  // These expect no output, but the latest gevent and eventlet print warnings of their own.
+  'test_gevent_may_patch_after_the_first_call',
+  'test_under_eventlet',
 ]
-const notRun = [...leftOut, ...corrections.filter(({ isEndless }) => isEndless).map(({ title }) => title)]
 
 const reporter = fileURLToPath(new URL('../../scripts/test-reporter.mjs', import.meta.url))
 const skip = (isCommitMissing(lastRelease) && 'the history lacks the last release') || lacksPythonClient()
-const cwd = skip ? '' : lastReleaseWithTodaysPackages({ after })
+const edits = corrections.flatMap((each) => each.edits ?? [])
+const cwd = skip ? '' : lastReleaseWithTodaysPackages({ after }, edits)
 // With NODE_TEST_CONTEXT, a test file would report in the runner's binary format.
 const env = { ...childEnvironment, PYTHON: clientPython(), NODE_TEST_CONTEXT: undefined }
 
-/** Exactly the corrected tests must fail. */
-function assertOnlyCorrected(file: string, failures: readonly string[], output: string): void {
-  const titles = corrections.filter((each) => each.file === file && !each.isEndless).map(({ title }) => title)
-  const unexpected = failures.filter((failure) => !titles.some((title) => failure.startsWith(title)))
-  assert.equal(unexpected.length, 0, `these differ from the release:\n${unexpected.join('\n')}\n${output}`)
-  const outdated = titles.filter((title) => !failures.some((failure) => failure.startsWith(title)))
-  assert.deepEqual(outdated, [], 'these pass, although they are listed as corrections')
+const notRunIn = (file: string) => [
+  ...leftOut,
+  ...corrections.flatMap(({ skipped }) => skipped?.[file] ?? []),
+]
+
+/** Exactly the corrected tests must fail, and with the errors that name their steps.
+ *  @param reports one for each failure, starting with its title. */
+function assertOnlyCorrected(file: string, reports: readonly string[]): void {
+  const expected = corrections.flatMap(({ failing, error = /^/ }) =>
+    (failing?.[file] ?? []).map((title) => ({
+      title,
+      fits: (report: string) => report.startsWith(title) && error.test(report),
+    })),
+  )
+  const differences = [
+    ...reports.filter((report) => !expected.some(({ fits }) => fits(report))),
+    ...expected
+      .filter(({ fits }) => !reports.some(fits))
+      .map(({ title }) => `${title} does not fail as listed`),
+  ]
+  assert.ok(differences.length === 0, `these differ from the release:\n\n${differences.join('\n\n')}`)
 }
 
 async function runFile(t: TestContext, file: string): Promise<void> {
   const summary = join(tempDir(t), 'summary.json')
-  const flags = [`--test-reporter=${reporter}`, ...notRun.map((title) => `--test-skip-pattern=${title}`)]
+  const skips = notRunIn(file).map((title) => `--test-skip-pattern=${RegExp.escape(title)}`)
+  // A client keeps resending what a fake node never reports as final.
+  const flags = [`--test-reporter=${reporter}`, '--test-force-exit', ...skips]
   const options = { cwd, env: { ...env, TEST_SUMMARY_FILE: summary } }
   const { code, out, err } = await runProgram(t, process.execPath, [...flags, file], options)
   assert.ok(existsSync(summary), out + err)
   const { passed, failures, skipped } = JSON.parse(readFileSync(summary, 'utf8'))
-  assertOnlyCorrected(file, failures, out + err)
+  assertOnlyCorrected(file, out.split(/^FAILED /m).slice(1))
   assert.ok(failures.length > 0 || (code === 0 && passed > 0), out + err)
   t.diagnostic(`${passed} passed, ${failures.length} corrected`)
   for (const title of skipped) await t.test(title, { skip: title.split(': ').at(-1) })
 }
 
 describe("the last release, with today's packages", { skip }, () => {
+  it('differs only in what the changelog states', () => {
+    const text = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8')
+    const [, newest = ''] = text.replaceAll(/\n +/g, ' ').split(/^## /m)
+    assert.deepEqual(
+      corrections.map(({ changelog }) => changelog).filter((words) => !newest.includes(words)),
+      [],
+    )
+  })
+
   it('passes the unit tests of its Python package', async (t) => {
-    rmSync(join(cwd, 'python/tests/test_replica.py'))
+    rmSync(join(cwd, pythonTests, 'test_replica.py'))
+    for (const path of globSync(join(cwd, pythonTests, 'test_*.py'))) {
+      const hide = (text: string, title: string) => text.replace(`def ${title}`, `def skipped_${title}`)
+      writeFileSync(path, notRunIn(pythonTests).reduce(hide, readFileSync(path, 'utf8')))
+    }
     const args = ['-B', '-m', 'unittest', 'discover', 'tests']
     const { code, err } = await runProgram(t, env.PYTHON, args, { cwd: join(cwd, 'python'), env })
-    const failures = Array.from(err.matchAll(/^(?:FAIL|ERROR): (.*)$/gm), ([, title]) => title)
-    assertOnlyCorrected('python/tests', failures, err)
+    const failures = err.split(/^(?:FAIL|ERROR): /m).slice(1)
+    assertOnlyCorrected(pythonTests, failures)
     assert.ok(failures.length > 0 || code === 0, err)
     t.diagnostic(/^Ran [1-9]\d* tests/m.exec(err)?.[0] ?? assert.fail(err))
   })
@@ -81,7 +110,8 @@ describe("the last release, with today's packages", { skip }, () => {
     const flags =
       '--ignoreConfig --noEmit --strict --module nodenext --types node --allowImportingTsExtensions'
     const args = [toolPath('typescript', 'bin', 'tsc'), ...flags.split(' ')]
-    const files = globSync('examples/**/*.ts', { cwd })
+    // The outbox's own test checks it, after it has installed the database's driver.
+    const files = globSync('examples/**/*.ts', { cwd, exclude: ['examples/outbox/*'] })
     const { code, out } = await runProgram(t, process.execPath, [...args, ...files], { cwd })
     assert.equal(code, 0, out)
   })

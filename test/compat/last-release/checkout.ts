@@ -1,11 +1,13 @@
 // A checkout of the last release with this checkout's packages in place of its own. Its tests, examples and manual are as
-// released. Its src/ stays for the test harness, which builds chains and fake nodes from it.
+// released, except for the given edits. Its src/ stays for the test harness, which builds chains and fake nodes from it.
+import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { lastRelease, unpackRelease } from '../../support/programs/earlier-release.ts'
 import { tempDir, type TestScope } from '../../support/scope.ts'
+import type { Edit } from './edits.ts'
 // Builds dist/.
 import '../../support/command.ts'
 
@@ -15,12 +17,17 @@ const publicEntries = /(?<=\.\.\/)src\/(client|ethereum|light|proofs|sealed|test
 /** The main entry point, and the modules that only it exports. */
 const mainEntry = /(?<=\.\.\/)src\/(connect\/|replicate\/)?index\.ts/g
 
-export function lastReleaseWithTodaysPackages(scope: TestScope): string {
+export function lastReleaseWithTodaysPackages(scope: TestScope, edits: readonly Edit[]): string {
   const folder = tempDir(scope)
   const archive = join(tempDir(scope), 'release.tar')
   execFileSync('git', ['archive', '--output', archive, lastRelease], { cwd: root })
   execFileSync('tar', ['-xf', archive, '-C', folder])
   symlinkSync(join(unpackRelease(lastRelease), 'node_modules'), join(folder, 'node_modules'))
+  for (const { file, from, to } of edits) {
+    const parts = readFileSync(join(folder, file), 'utf8').split(from)
+    assert.equal(parts.length, 2, `${file} must have this once: ${from}`)
+    writeFileSync(join(folder, file), parts.join(to))
+  }
   useTodaysJavaScript(folder)
   useTodaysPython(folder)
   return folder
