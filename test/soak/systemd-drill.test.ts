@@ -260,7 +260,7 @@ export DISEQ_PASSPHRASE_FILE=/etc/diseq/passphrase
   async "with --no-node, the timer backs up another user's home after a change"(story) {
     const anna = story.server('anna')
     await anna.type(`diseq service uninstall; chown -R 1234:1234 /var/lib/diseq; chgrp 1234 /etc/diseq/{,accounts.yaml,passphrase}
-      systemd-run --unit container --uid 1234 --gid 1234 -p EnvironmentFile=/etc/diseq/diseq.env diseq start --home /var/lib/diseq`)
+      systemd-run -p EnvironmentFile=/etc/diseq/diseq.env setpriv --reuid 1234 --regid 1234 --clear-groups diseq start --home /var/lib/diseq`)
     await anna.until('diseq status', 'voting key    signing')
     await backsUpAfter(anna, () => anna.type('diseq service install --no-node'))
     await anna.type(
