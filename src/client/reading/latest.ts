@@ -200,14 +200,16 @@ export function latestOf(
 
 const statusTimeoutMs = 5_000
 
-/** Another node that has the block at `height`, if one responds. */
+/** Another node that has the block at `height`, if one responds. They take turns, so that two faulty ones cannot pass a
+ *  reader back and forth. */
 export async function otherWithBlock(
   context: CallContext,
   node: string,
   height: number,
 ): Promise<string | undefined> {
   const quick = { ...context, busyTimeoutMs: 0, timeoutMs: statusTimeoutMs }
-  const others = context.endpoints.readOrder(context.nodes).filter((other) => other !== node)
+  const nodes = [...new Set(context.nodes)]
+  const others = [...nodes.slice(nodes.indexOf(node) + 1), ...nodes.slice(0, nodes.indexOf(node))]
   const reports = await Promise.all(
     others.map((other) => tolerate(quick, () => unlessFrozen(quick, other, reportOf))),
   )

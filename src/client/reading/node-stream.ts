@@ -31,11 +31,13 @@ interface Wanted {
   readonly names: readonly string[] | undefined
 }
 
-/** Yields the events of one node's stream until it ends. @throws ClientError, also if the node freezes or is behind. */
+/** Yields the events of one node's stream until it ends. After `heartbeatMs` without a heartbeat, any bytes count as one,
+ *  so that a node cannot keep the caller from checking its progress. @throws ClientError, also if the node freezes or is behind. */
 export async function* readUpdates(
   context: CallContext,
   node: string,
   wanted: Wanted,
+  heartbeatMs: () => number,
 ): AsyncGenerator<StreamUpdate> {
   const stop = childOf(context.signal)
   const { signal } = stop
@@ -70,17 +72,34 @@ export async function* readUpdates(
     if (!isOver) requireEvents(own, response)
     yield { kind: 'open', genesisHash: response.headers.get(chainHeader) ?? undefined }
     if (isOver) yield { kind: 'position', height: wanted.to }
-    const events = new EventReader(maxReplyBytes, () => tooLarge(node))
-    for await (const chunk of opened.roundTrip.chunksOf(response))
-      for (const event of events.after(chunk)) {
-        if (event.name === 'block') activeAtMs = performance.now()
-        yield* meaningOf(event, node)
-      }
+    for await (const update of updatesIn(opened.roundTrip.chunksOf(response), own, heartbeatMs)) {
+      if (update.kind === 'block') activeAtMs = performance.now()
+      yield update
+    }
   } catch (error) {
     throw signal.aborted ? unreachable(node, signal.reason) : error
   } finally {
     stop.abort()
     roundTrip?.close()
+  }
+}
+
+async function* updatesIn(
+  chunks: AsyncIterable<Uint8Array>,
+  { node, now }: OneNode,
+  heartbeatMs: () => number,
+): AsyncGenerator<StreamUpdate> {
+  const events = new EventReader(maxReplyBytes, () => tooLarge(node))
+  let heartbeatAtMs = now()
+  for await (const chunk of chunks) {
+    for (const event of events.after(chunk))
+      for (const update of meaningOf(event, node)) {
+        if (update.kind === 'heartbeat') heartbeatAtMs = now()
+        yield update
+      }
+    if (now() - heartbeatAtMs < heartbeatMs()) continue
+    heartbeatAtMs = now()
+    yield { kind: 'heartbeat' }
   }
 }
 

@@ -14,6 +14,8 @@ import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.
 
 const retryDefaultMs = 1_000
 const retryMaxMs = 30_000
+/** A node sends a heartbeat after 15 s without an event. */
+const heartbeatMaxMs = 20_000
 
 /** Returns the block to yield for one that a node has sent. @throws ClientError, which counts against that node. */
 export type BlockCheck = (block: FollowedBlock, node: string) => Promise<FollowedBlock>
@@ -97,6 +99,8 @@ class Follower {
   #known: NamedBlock | undefined
   #isCompared = false
   #hasAnswered = false
+  /** How often each node has been left for another since the last block. */
+  readonly #stalls = new Map<string, number>()
 
   constructor(context: CallContext, range: StreamRange, hooks: Hooks) {
     this.#context = context
@@ -137,14 +141,18 @@ class Follower {
     const { since, to, names } = this.#range
     const wanted = { names, from: this.#next, since, to }
     let failure: ClientError | undefined
-    /** Whether the stream has advanced since the last heartbeat. */
-    let hasAdvanced = true
+    /** The height that the stream was waiting for at the last heartbeat. Only that shows progress, whatever else a node sends. */
+    let awaited: number | undefined = -1
+    // On a slow link, a large block looks like a stall, so each further attempt at a node gets twice the time.
+    const heartbeatMs = () => heartbeatMaxMs * 2 ** (this.#stalls.get(node) ?? 0)
     this.retryMs = retryDefaultMs
     try {
-      for await (const update of readUpdates(this.#context, node, wanted)) {
+      for await (const update of readUpdates(this.#context, node, wanted, heartbeatMs)) {
         this.#hasAnswered = true
-        if (update.kind === 'heartbeat' && !hasAdvanced && (await this.#findAhead(node))) break
-        hasAdvanced = update.kind !== 'heartbeat'
+        if (update.kind === 'heartbeat') {
+          if (awaited === this.#next && (await this.#findAhead(node))) break
+          awaited = this.#next
+        }
         yield* this.#apply(node, update)
         if (this.isOver) break
       }
@@ -195,6 +203,7 @@ class Follower {
     this.#next = height + 1
     this.#known = { height, id: whole.id }
     this.round.clear()
+    this.#stalls.clear()
     const block = wantedOf(whole, this.#range)
     if (block !== undefined)
       yield genesisHash === undefined ? block : { ...block, genesisHash: genesisHash as Hash }
@@ -229,11 +238,12 @@ class Follower {
   }
 
   /** Prefers another node if one has the next block. A node that is partitioned from the validators keeps responding and
-   *  sending heartbeats indefinitely. */
+   *  sending heartbeats indefinitely, and a faulty one may send anything but that block. */
   async #findAhead(node: string): Promise<boolean> {
     const ahead = await otherWithBlock(this.#context, node, this.#next ?? Infinity)
     if (ahead === undefined) return false
     this.#context.endpoints.prefer(ahead)
+    this.#stalls.set(node, (this.#stalls.get(node) ?? 0) + 1)
     this.round.clear()
     return true
   }

@@ -122,6 +122,51 @@ test('a node that sends heartbeats only is left for one that has the next block'
   ])
 })
 
+/** Nodes that all claim to have block 1. Each piece of a stream takes 10 s. @returns the nodes whose streams were opened. */
+async function nodesUntilFirstBlock(streams: Record<string, () => Iterable<string>>): Promise<string> {
+  const opened: string[] = []
+  let nowMs = 0
+  const fetch = async (url) => {
+    const { host, pathname } = new URL(url)
+    if (pathname === '/v1/status') return Response.json({ finalHeight: 1 })
+    opened.push(host)
+    const pieces = Iterator.from(streams[host]?.() ?? []).map((piece) => {
+      nowMs += 10_000
+      assert.ok(nowMs < 3_600_000, 'the stream has stalled')
+      return new TextEncoder().encode(piece)
+    })
+    return new Response(ReadableStream.from(pieces))
+  }
+  const nodes = Object.keys(streams).map((host) => `http://${host}`)
+  const blocks = new Client({ nodes, fetch, now: () => nowMs }).stream({ from: 1, onFailure: assert.ifError })
+  assert.equal((await blocks.next()).value?.height, 1)
+  await blocks.return(undefined)
+  return opened.join(' ')
+}
+
+test('nodes that send anything but the next block are left for one that sends it', async () => {
+  for (const piece of [
+    'id: 0\n\n',
+    'id: 0\n\n:\n\n',
+    block(0),
+    'retry: 5\n\n',
+    'event: other\ndata: 1\n\n',
+    'x',
+  ]) {
+    const stalling = () => Array(1_000).fill(piece)
+    assert.equal(
+      await nodesUntilFirstBlock({ a: stalling, b: stalling, c: () => [block(1)] }),
+      'a b c',
+      piece,
+    )
+  }
+})
+
+test('a block that takes minutes at every node arrives', async () => {
+  const slow = () => block(1).match(/[\s\S]{1,12}/g) ?? []
+  assert.equal(await nodesUntilFirstBlock({ a: slow, b: slow }), 'a b a b a')
+})
+
 test('a refused request is not repeated', async () => {
   const { client, asked } = aClient({ 'http://a': [400], 'http://b': [block(1)] })
   await assert.rejects(
