@@ -1,6 +1,7 @@
 // Attaches to a proof the validator set links needed to verify it from the genesis file alone. Not part of
 // `diseq/verify`.
-import { decodeHeader } from '../codec/index.ts'
+import { decodeHeader, hexToBytes } from '../codec/index.ts'
+import { checkAbsence, readAbsenceProofValue } from '../trie/verify.ts'
 import type { Header, Height } from '../types/index.ts'
 import { maxCarriedLinks, type SetLinkJson } from './formats.ts'
 import { base64Of } from './json.ts'
@@ -20,6 +21,15 @@ export function newestHeaderOf(proof: unknown): Header | undefined {
     return verdict.ok && verdict.header.ok ? [verdict.header.value] : []
   })
   return decoded.sort((a, b) => b.height - a.height)[0]
+}
+
+/** The last block from which a trie proof says that a key (hex) is absent; undefined if it is no proof of absence. */
+export function absenceEndOf(proof: unknown, key: string): Height | undefined {
+  const [header, paths] = [newestHeaderOf(proof), readAbsenceProofValue(Object(proof).proof)]
+  if (header === undefined || !paths.ok) return undefined
+  const walk = { rootHash: hexToBytes(header.stateRoot), key: hexToBytes(key) }
+  const verdict = checkAbsence({ ...walk, proof: paths.proof, isPartial: true })
+  return verdict.ok ? verdict.tries?.last || header.stateHeight : undefined
 }
 
 /** Fetches the links from genesis to the set at a height. Verifies nothing.

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { Client } from '../../client/index.ts'
 import { highestOf, survey } from '../../client/reading/latest.ts'
-import { newestHeaderOf } from '../../proofs/attach-sets.ts'
+import { absenceEndOf, newestHeaderOf } from '../../proofs/attach-sets.ts'
 import type { Proven } from '../../proofs/index.ts'
 import {
   type CommonOptions,
@@ -84,7 +84,7 @@ export function addProofCommand(program: Command, context: Context): void {
     )
     .option(
       '--blocks <n>',
-      'with --namespace or --headers: number of blocks',
+      'with --namespace or --headers: number of blocks; fails if one proof cannot cover them all',
       integerOption({ min: 1, max: 1_000 }),
       1,
     )
@@ -138,13 +138,32 @@ async function printProof(id: string | undefined, options: Options, { terminal }
   }
   const from = (selected ?? headers) === undefined ? undefined : options.height
   const asked = { selected, from, isAsked: (proven: Proven) => isAsked(proven, id, options) }
-  terminal.print(asciiJson(checkerOf(options)(proof, asked)))
-  const end = newestHeaderOf(proof)?.height ?? 0
-  const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
-  if ((selected ?? headers) !== undefined && end < wanted)
-    terminal.note(
-      `The proof ends at block ${end}, not ${wanted}: no node has more, or it would be too large.`,
+  const checked = checkerOf(options)(proof, asked)
+  requireWhole(proof, options)
+  terminal.print(asciiJson(checked))
+}
+
+/** A node ends a proof at its latest block, or at a size limit. @throws Failure if that is before the requested end. */
+function requireWhole(proof: unknown, options: Options): void {
+  const { selected, headers, key, from, to, height = 1, blocks = 1 } = options
+  const requireEnd = (end: number, wanted: number, remedy: string) => {
+    if (end < wanted)
+      fail(
+        `the proof ends at block ${end}, not ${wanted}: the rest is not final at these nodes, or too large for one proof; ${remedy}`,
+      )
+  }
+  const { height: end = 0, stateHeight = 0 } = newestHeaderOf(proof) ?? {}
+  if ((selected ?? headers) !== undefined) {
+    const rest = selected === undefined ? '' : ', or export several proofs with --to'
+    requireEnd(end, height + blocks - 1, `pass --blocks ${end - height + 1}${rest}`)
+  } else if (key !== undefined && from !== undefined && to !== undefined) {
+    const last = absenceEndOf(proof, hashOf(key, '--key')) ?? Infinity
+    requireEnd(
+      last,
+      to === 'latest' ? stateHeight : to,
+      `pass --to ${last}, and continue with --from ${last + 1}`,
     )
+  }
 }
 
 /** Whether a valid proof of a message, a key or evidence is the one that the arguments ask for. */
@@ -161,7 +180,7 @@ function isAsked(proven: Proven, id: string | undefined, options: Options): bool
     )
   if (!('key' in proven) || proven.key !== hashOf(key ?? '', '--key')) return false
   if (proven.kind === 'trie' || from === undefined) return proven.kind === 'trie' && from === undefined
-  // A proof of absence may end early, and one of presence need only overlap the range.
+  // `requireWhole` checks the end of a proof of absence. One of presence need only overlap the range.
   const latestStart = proven.data === undefined ? from : typeof to === 'number' ? to : Infinity
   return proven.from <= latestStart && from <= proven.to
 }

@@ -31,10 +31,6 @@ export interface Bounds {
   readonly reached?: number | undefined
 }
 
-/** A node that is this far behind does not stay ready. So a bound that far above a ready node is not final yet, and is
- *  a way of saying "no bound". */
-const lagMaxBlocks = 100_000
-
 /** What one read has learned about the chain's extent. */
 export class Coverage {
   readonly #context: CallContext
@@ -150,11 +146,9 @@ export class Coverage {
       lacking({ node, height }, { height: known }) ??
       reported ??
       (height <= this.#catchingUpAt ? unlessOverruled(node, this.#catchingUpAt, reports) : undefined)
-    const isUnbounded =
-      last >= Number.MAX_SAFE_INTEGER ||
-      reports.some((each) => each.status.isReady && last > each.height + lagMaxBlocks)
-    if (behind !== undefined || isUnbounded) return behind
-    const problem = `is behind, or block ${last} is not final yet: it has blocks up to ${height}`
+    // No chain can reach that height, so it is another way to write `Infinity`.
+    if (behind !== undefined || last >= Number.MAX_SAFE_INTEGER) return behind
+    const problem = `is behind, or block ${last} is not final yet: it has blocks up to ${height}; to read up to the latest block, omit that bound`
     return new Shortfall(node, problem, 'uncertain')
   }
 

@@ -381,11 +381,7 @@ const readers: Record<string, [Read, string, Partial<Record<Fault, string | RegE
   ],
   'diseq proof, an export': [proof('--namespace', 'log', '--to', 'latest', ...checkpoint), '8'],
   'diseq proof, an export to a height': [proof('--namespace', 'log', '--to', '8'), '8'],
-  'diseq proof --blocks': [
-    proof('--headers', '--height', '1', '--blocks', '8'),
-    '8',
-    { [lags]: /ends at block 2, not 8/, [catchesUp]: /ends at block 2, not 8/ },
-  ],
+  'diseq proof --blocks': [proof('--headers', '--height', '1', '--blocks', '8'), '8'],
   'diseq proof --key': [proof('--key', dataKey(entry(5).data)), '8', { [lags]: '2' }],
   'diseq proof ID': [proof(idOf(4)), '4'],
   'diseq checkpoint': [command(heightIn, 'checkpoint'), '8', { [lags]: '2', [understates]: '2' }],

@@ -7,7 +7,7 @@ import type { Terminal } from '../../../src/cli/terminal.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
-import { chainOf, idsOf, there } from '../../support/proven-chain.ts'
+import { chainOf, idsOf, provenChain, there } from '../../support/proven-chain.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const scratch = tempDir()
@@ -108,6 +108,38 @@ test('namespaces and keys are proven present and absent', async () => {
   assert.match(await verify(await proofOf('--key', key)), /the key is in the trie after block 3/)
   const before = await verify(await proofOf('--key', key, '--height', '2'))
   assert.match(before, /the key is not in the trie after block 2/)
+})
+
+test('a proof that ends before the requested block is not printed', async (t) => {
+  const forest = await provenChain({ rules: { protocol: 3 }, fullTrieLeaves: 1, validatorCount: 1 })
+  await forest.builder.addBlocksUpTo(130)
+  t.mock.method(globalThis, 'fetch', fetchOf({ 'http://a': new ChainNode(forest) }))
+  writeFileSync(join(scratch, 'forest.json'), forest.genesisText)
+  const absent = ['--key', 'ab'.repeat(32)]
+  for (const trust of [[], ['--genesis', join(scratch, 'forest.json')]]) {
+    for (const [args, end, remedy] of [
+      [['--headers', '--height', '129', '--blocks', '3'], 130, ['--blocks', '2']],
+      [['--namespace', 'a', '--height', '129', '--blocks', '3'], 130, ['--blocks', '2']],
+      [[...absent, '--from', '129', '--to', '131'], 130, ['--to', '130']],
+      [[...absent, '--from', '1', '--to', '129'], 128, ['--to', '128']],
+      [[...absent, '--from', '1', '--to', 'latest'], 128, ['--to', '128']],
+    ] as const) {
+      const { code, out, err } = await run(['proof', ...args, ...trust])
+      assert.deepEqual([code, out], [1, ''], String(args))
+      assert.match(err, new RegExp(`ends at block ${end}, .* pass ${remedy.join(' ')}`))
+      await proofOf(...args.slice(0, -2), ...remedy, ...trust)
+    }
+    await proofOf(...absent, '--from', '129', '--to', 'latest', ...trust)
+    await proofOf(
+      '--key',
+      dataKey(new TextEncoder().encode('block 5')),
+      '--from',
+      '1',
+      '--to',
+      '999',
+      ...trust,
+    )
+  }
 })
 
 test('a file of a proof or a genesis is UTF-8, with or without a byte order mark', async () => {

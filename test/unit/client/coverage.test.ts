@@ -76,12 +76,17 @@ test('a read waits 3 s for a block that no node knows of, and busyTimeoutMs for 
   }
 })
 
-test('a halted chain, blocks that a syncing node has, and a bound far beyond the chain are read at once', async () => {
+test('a halted chain, blocks that a syncing node has, and a range without an end are read at once', async () => {
   assert.equal(await read(over('halted')), '1 2 3 4 5 6')
   assert.equal(await read(over('syncing'), { to: 4 }), '1 2 3 4')
-  assert.equal(await read(over('healthy'), { to: 999_999_999 }), '1 2 3 4 5 6')
+  assert.equal(await read(over('healthy'), { to: Infinity }), '1 2 3 4 5 6')
   assert.equal(await read(over('halted'), { order: 'desc', from: Number.MAX_SAFE_INTEGER }), '6 5 4 3 2 1')
   assert.equal(await read(over('healthy'), { from: 50 }), '')
+})
+
+test('a bound far beyond a ready node fails, and the error says how to read without one', async () => {
+  for (const range of [{ to: 100_007 }, { to: 999_999_999 }, { order: 'desc', from: 999_999_999 }])
+    assert.match(await read(over('healthy'), range), /is not final yet: .* omit that bound/)
 })
 
 test("a node of another chain, or one that denies the read, does not extend a read's range", async (t) => {
