@@ -222,6 +222,8 @@ test('an audit proves both ends of a period, and names what is wrong with a file
   }
   assert.match(await audit(exported, ...period), /^0 3\/0,4\/0 OK: .* until .*blocks 2 to 5 prove, in "vertr/)
   assert.match(await audit(exported, '--since', await timeOf(2, -1)), /^1 none .*may lack earlier blocks/)
+  assert.match(await audit(exported, '--since', await timeOf(5)), /^0 /)
+  assert.match(await audit(exported, '--since', await timeOf(5, 1)), /^1 none .*start .* up to block 5 /)
   assert.match(
     await audit(exported, '--since', await timeOf(3), '--until', await timeOf(5, 1)),
     /^1 none .*proven up to block 5 /,
