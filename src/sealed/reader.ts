@@ -127,7 +127,7 @@ function withReason<T>(reading: Promise<T>): Promise<T> {
 }
 
 /** A node suggests a later start, which would leave out bids. */
-function explainPruned(error: unknown): unknown {
+function explainPruned<Thrown>(error: Thrown): Thrown | ClientError {
   if (!(error instanceof ClientError && isPruned(error))) return error
   const { node, status, problemCode } = error
   const sentence = `${node} has pruned blocks that may have bids or the announcement; read from a node that keeps all history`
@@ -159,12 +159,13 @@ export async function findAnnouncement(
   options: Omit<AuctionOptions, 'opensAt' | 'senders'> & { readonly seller: string },
 ): Promise<Announcement | undefined> {
   requireKnownOptions('findAnnouncement', options, { ...optionNames, from: true, seller: true })
-  const { namespace, seller, onSkip, signal } = options
+  const { namespace, seller, onSkip, onFailure, signal } = options
   if (!isHexOf(seller, 32)) throw new TypeError('seller: expected 64 lower-case hex digits')
   const client = new VerifiedClient(clientOptionsOf(options))
   const checkpoint = await withReason(startOf(client, options))
   const light = new LightClient({
     ...only(options, clientOptionNames),
+    onFailure: onFailure && ((error) => onFailure(explainPruned(error))),
     trust: client.trust,
     checkpoint,
     pageBlocks,

@@ -157,6 +157,20 @@ test('an export does not join two histories', async (t) => {
   assert.match(await run(t, args, none, short), /^1 .*does not verify/s)
 })
 
+test('open never suggests a later start, which would leave out bids', async (t) => {
+  const own = await chainOf(blocks, { validatorCount: 1 })
+  const pruned = fetchOf({ 'http://honest': await ReadingNode.of(own) })
+  await Array.fromAsync(own.builder.store.prune({ whole: 4, ids: 4 }))
+  for (const terms of [
+    ['--seller', id],
+    ['--opens-at', String(until), '--from', '1'],
+  ]) {
+    const result = await run(t, ['open', '--namespace', 'log', ...terms, ...genesis], none, pruned)
+    assert.match(result, /^1 .*has pruned blocks that may have bids/s)
+    assert.doesNotMatch(result, /start there/)
+  }
+})
+
 test('null is no end of a period', async () => {
   const options = { nodes: ['http://honest'], fetch: honest, trust: chain.trust, namespace: 'log' }
   const items = consume({ ...options, until: null })
