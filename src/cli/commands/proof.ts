@@ -126,6 +126,8 @@ async function printProof(id: string | undefined, options: Options, { terminal }
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
   if (selected === undefined && (options.since ?? options.until) !== undefined)
     throw new UsageError('--since and --until require --namespace')
+  if (headers && (options.from ?? options.to) !== undefined)
+    throw new UsageError('--headers takes its range from --height and --blocks, not from --from or --to')
   if (selected !== undefined && (options.from ?? options.to ?? options.since ?? options.until) !== undefined)
     return exportNamespace(selected, options, terminal)
   const nodes = await nodesFor(id, options, terminal)

@@ -188,6 +188,7 @@ test('wrong calls say what to do', async () => {
     [[...none, id, '--namespace', 'a'], /expected one of: a message id/],
     [[...none, '--namespace', 'a'], /--namespace requires --height/],
     [[...none, '--headers'], /--headers requires --height/],
+    [[...none, '--headers', '--height', '1', '--to', '3'], /from --height and --blocks, not/],
     [[...none, id, '--headers', '--height', '1'], /expected one of: a message id/],
     [['verify', '--genesis', join(scratch, 'none.json'), '-'], /none\.json: no such file/],
     [['verify', '--genesis', import.meta.filename, '-'], /proofs\.test\.ts: invalid JSON/],
