@@ -273,16 +273,6 @@ const reading: readonly Correction[] = [
     edits: [{ file: unit('client/coverage'), from: 'to: 999_999_999', to: 'to: Infinity' }],
   },
   {
-    changelog: '`proof --blocks` and `proof --key --to` fail instead of printing a shorter proof.',
-    edits: [
-      {
-        file: cpu('readers'),
-        from: '{ [lags]: /ends at block 2, not 8/, [catchesUp]: /ends at block 2, not 8/ },',
-        to: '',
-      },
-    ],
-  },
-  {
     changelog: 'Readers spell a `*` or a comma in a name as `[*]` or `[,]`',
     failing: {
       [unit('light/selection')]: [
