@@ -91,7 +91,8 @@ class Waits:
     def _skip_withdrawn(self, wait: _Wait, entries: Sequence[QueueEntry]) -> None:
         """The last request of a failed call may have shown that no node has its messages."""
         for each in [each for entry in entries if not entry.copies for each in entry.open]:
-            if each not in self._queue.by_id and wait.pending.pop(each, None):
+            if each in wait.pending and each not in self._queue.by_id:
+                del wait.pending[each]
                 self._release([each])
 
     @contextmanager

@@ -281,6 +281,8 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual({each.code for each in errors}, {'unreachable'})
         self.assertLessEqual(self.node.held_count, 2 * MAX_CONNECTIONS)
 
+    # Otherwise, on a slow machine, the first waits would ask again before the last have started.
+    @mock.patch('diseq._waiting._HOLD_SECONDS', PATIENCE_SECONDS)
     async def test_only_the_first_waits_hold_a_connection_for_long(self) -> None:
         waits = []
         for message in MANY[:20]:
