@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping, Sequence
 from itertools import accumulate, takewhile
 
-from ._errors import DeniedError, Error, busy, not_sequenced, unconfirmed
+from ._errors import Error, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
 from ._lookups import OPEN_STATES, Lookups, States
 from ._messages import MAX_REQUEST_MESSAGES
@@ -46,13 +46,7 @@ class Watcher:
         """Returns the states of the entries' messages. With a genesis file, a message retires only with a proof, and an
         awaited one stays until its wait has had that."""
         ids = list({each: None for entry in entries for each in entry.open})
-        try:
-            states = await self._lookups.at_link(link, ids, is_proven=True)
-        except DeniedError:
-            # A node of release 0.9.0 proves nothing to an account that may not read.
-            if link.watermark or not self._anchor.verifier:
-                raise
-            states = await self._lookups.at_link(link, ids)
+        states = await self._lookups.at_link(link, ids, is_proven=True)
         final = _ids_with(states, 'final')
         if final and self._anchor.verifier:
             await self._reach(link, max(states[each]['height'] for each in final))

@@ -138,7 +138,7 @@ export class ModelNetwork extends EventEmitter {
     const waitMs = Number(query.get('waitMs'))
     const [, id, isProof] = /^messages\/([\da-f]{64})(\/proof)?$/.exec(route) ?? []
     if (route === 'status') return this.#report(node, response)
-    if (route === 'account') return reply(response, 200, { name: null, namespaces: ['*'], read: 'all' })
+    if (route === 'account') return reply(response, 200, { name: null, namespaces: ['*'], read: node.read })
     if (route === 'messages') return this.#submit(node, response, body as Input[], query)
     if (route === 'messages/proofs' && node.release === '0.9.0')
       return refuse(response, { ...notFound, reasonCode: 'no-such-route' })
@@ -339,7 +339,8 @@ function admit(node: ModelNode, route: string, { headers }: IncomingMessage, res
   if (![node.id, `${node.id}/${node.instance}`].includes(String(headers['diseq-node'] ?? node.id)))
     return { status: 412, code: 'other-node' }
   if (node.claims === 'restart' && route.startsWith('messages/')) return { status: 412, code: 'other-node' }
-  if (node.fault === 'denies') return { status: 403, code: 'forbidden' }
+  if (node.fault === 'denies' || (node.deniesProofs && route.endsWith('/proof')))
+    return { status: 403, code: 'forbidden' }
   return node.fault === 'overloaded' ? { status: 503, code: 'busy', retryAfter: 1 } : undefined
 }
 

@@ -38,7 +38,7 @@ export interface CallOptions {
 }
 
 export interface Caller {
-  /** What it waits for. `flush` is finality too, but needs no positions. */
+  /** What it waits for. `flush` is finality too, but ends if no node turns out to have the entry. */
   readonly goal: 'acknowledgement' | 'finality' | 'flush'
   /** The index of the only message that it waits for. */
   readonly at?: number | undefined
@@ -150,11 +150,6 @@ export class Entry {
   /** Parses a message again. Only refusals need this, so entries do not keep the fields. */
   fieldsOf(at: number): { readonly namespace?: string | null; readonly expiresAt?: number | null } {
     return JSON.parse(this.textOf(at))
-  }
-
-  hasCaller(goal: Caller['goal']): boolean {
-    for (const caller of this.callers) if (caller.goal === goal) return true
-    return false
   }
 
   /** Keeps it from an address until this time at least. */

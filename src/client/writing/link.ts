@@ -35,8 +35,6 @@ export interface Handshake {
   readonly isAtTip: boolean
   /** False for a node of release 0.9.0, which lets no browser send the header `diseq-request`. */
   readonly marksRepeats: boolean
-  /** False for a node of release 0.9.0 at which the account may read nothing, because its proofs contain the messages. */
-  readonly canProve: boolean
 }
 
 /** Finds out which node is at an address, and whether it has the anchor.
@@ -57,10 +55,18 @@ export async function shakeHands(
   const { nodeId } = status
   const { isReady = true, isAtTip = isReady } = bodyOf<{ isReady?: boolean; isAtTip?: boolean }>(status)
   const hasTickets = status.settled !== undefined
-  const found = { node, nodeId, isReady, isAtTip, marksRepeats: hasTickets }
-  if (anchor.sets === undefined || hasTickets) return { ...found, canProve: true }
-  const account = await requestJson({ ...own, nodeId }, { path: '/v1/account' }).catch(unlessHidden)
-  return { ...found, canProve: account === undefined || bodyOf<AccountReply>(account).read !== 'none' }
+  if (anchor.sets !== undefined && !hasTickets) await requireReadRight({ ...own, nodeId })
+  return { node, nodeId, isReady, isAtTip, marksRepeats: hasTickets }
+}
+
+/** The proofs of release 0.9.0 contain the messages. A node that gives none must get no message, because any node can claim
+ *  to be of that release (protocol CL11). @throws ClientError */
+async function requireReadRight(context: OneNode): Promise<void> {
+  const { node } = context
+  const account = await requestJson(context, { path: '/v1/account' }).catch(unlessHidden)
+  if (account === undefined || bodyOf<AccountReply>(account).read !== 'none') return
+  const sentence = `${node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or give the account "read: own"`
+  throw new ClientError('refused', sentence, { node, status: 403 })
 }
 
 function unlessTimeout(error: unknown): undefined {
@@ -98,7 +104,6 @@ export class Link implements QueueReader {
   readonly sending: Sending
   readonly node: string
   readonly nodeId: string | undefined
-  readonly canProve: boolean
   readonly isAtTip: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
@@ -131,14 +136,13 @@ export class Link implements QueueReader {
   /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
   constructor(
     sending: Sending,
-    { node, nodeId, canProve, isAtTip, marksRepeats }: Handshake,
+    { node, nodeId, isAtTip, marksRepeats }: Handshake,
     { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
   ) {
     const { context, queue } = sending
     this.sending = sending
     this.node = node
     this.nodeId = nodeId
-    this.canProve = canProve
     this.isAtTip = isAtTip
     this.#name = marksRepeats ? Math.random().toString(36).slice(2) : undefined
     this.startedAtMs = this.activeAtMs = context.now()
@@ -158,7 +162,7 @@ export class Link implements QueueReader {
 
   /** Whether a message leaves the queue only with a proof (protocol CL11). */
   get isProving(): boolean {
-    return this.canProve && this.sending.anchor.sets !== undefined
+    return this.sending.anchor.sets !== undefined
   }
 
   /** Names a write, so that the node can tell if a proxy repeats it (protocol CL4). */
@@ -194,9 +198,8 @@ export class Link implements QueueReader {
 
   /** Whether somebody waits for the entry's positions, which the watermark does not give. */
   isAwaited(entry: Entry): boolean {
-    return (
-      entry.callers.size > 0 && (entry.hasCaller('finality') || (this.canProve && entry.hasCaller('flush')))
-    )
+    for (const { goal } of entry.callers) if (goal !== 'acknowledgement') return true
+    return false
   }
 
   refuse(entries: Iterable<Entry>, error: ClientError): void {

@@ -39,7 +39,7 @@ export async function onRefusal(
   const own = withOutcome(error, { index }) as ClientError
   if (error.status === 403) link.refuse(alike(link, entry, index), withOutcome(error, {}) as ClientError)
   if (!isInvalid(error)) return void link.refuse([entry], own)
-  if (link.sending.anchor.sets !== undefined) link.isDoubted = true
+  if (link.isProving) link.isDoubted = true
   if (entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined)
     await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
   // With a genesis file, one node's word does not undo another's acknowledgement, or its own.
@@ -123,7 +123,7 @@ async function dropExpired(context: OneNode, link: Link, expiresAt: number): Pro
   }
   const ids = idsOf(parts)
   if (ids.length === 0) return
-  const { states } = await lookUp(context, anchor, { ids, isProven: link.canProve })
+  const { states } = await lookUp(context, anchor, { ids, isProven: true })
   const assumed = states.map(
     (each): KnownState => (each.state === 'unknown' ? { ...each, state: 'expired' } : each),
   )

@@ -70,27 +70,19 @@ async function yieldToCallers(): Promise<void> {
   for (let turn = 0; turn < 16; turn++) await undefined
 }
 
-/** Keeps first writes from a node that could accept them, but could not give their callers the right result.
+/** Keeps new plain messages from a node that could take a repeat for a new message. A call that has ended needs no
+ *  verdict, and holding its messages back would block later calls without a limit.
  *  @returns whether it has done so for one of `entries`. */
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
-  const { node, canProve, isAtTip, sending } = link
-  const refuse = (isUnfit: (entry: Entry) => boolean, error: ClientError) => {
-    const isHeldBack = (entry: Entry) => !entry.isAcknowledged && isUnfit(entry)
-    if (entries.some(isHeldBack)) link.refuse([...link.due].filter(isHeldBack), error)
-  }
-  if (!canProve) {
-    const sentence = `${node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or do not wait for finality`
-    refuse(
-      (entry) => entry.copies === 0 && entry.hasCaller('finality'),
-      new ClientError('refused', sentence, { node, status: 403 }),
-    )
-  }
-  if (!isAtTip && sending.queue.refusesRepeats) {
-    const sentence = `${node} may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat`
-    const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
-    refuse(({ plain }) => plain.length > 0, new Busy(new ClientError('busy', sentence, { node }), pause))
-  }
-  return link.refused.size > 0 && entries.some((entry) => link.refused.has(entry))
+  const { node, isAtTip, sending } = link
+  const needsVerdict = ({ isAcknowledged, hasFailed, plain }: Entry) =>
+    !isAcknowledged && !hasFailed && plain.length > 0
+  if (isAtTip || !sending.queue.refusesRepeats || !entries.some(needsVerdict)) return false
+  const sentence = `${node} may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat`
+  const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
+  const busy = new Busy(new ClientError('busy', sentence, { node }), pause)
+  link.refuse([...link.due].filter(needsVerdict), busy)
+  return true
 }
 
 /** Posts the entries, and repeats that while the whole node is busy or a load balancer picks another. */

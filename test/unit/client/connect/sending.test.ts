@@ -137,9 +137,9 @@ test('a node of release 0.9.0 proves each message, or gets none that it could no
   const writer = await aNetwork(asEarlier('none'))
   const refusal = { status: 403, mayBecomeFinal: false, message: /upgrade it/ }
   await assert.rejects(writer.diseq.send(entry('a'), { wait: 'final' }), refusal)
-  await writer.diseq.send(entry('b'))
-  await Promise.all([writer.diseq.close(), writer.finalize()])
-  assert.deepEqual(writer.texts(), ['b'])
+  await assert.rejects(writer.diseq.send(entry('b')), refusal)
+  await writer.diseq.close()
+  assert.deepEqual(writer.texts(), [])
 })
 
 test('a wait for an id fails at once if no node will prove it', async () => {
