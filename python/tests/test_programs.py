@@ -38,8 +38,8 @@ class Programs(unittest.TestCase):
     def finish(self, text: str = '', noise: str = '') -> str:
         """Expects a clean exit, also without a warning of an unclosed resource. `noise` matches a library's output."""
         out, err = self.program.communicate(text, timeout=PATIENCE_SECONDS)
-        # The development mode reports slow callbacks.
-        problems = [line for line in re.sub(noise, '', err).splitlines() if not line.startswith('Executing <')]
+        # The development mode reports slow callbacks, even in the middle of what a forked child is printing.
+        problems = re.sub(noise, '', re.sub(r'Executing <.*\n', '', err)).splitlines()
         self.assertEqual((self.program.returncode, problems), (0, []), err)
         return out
 
