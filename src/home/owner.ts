@@ -7,6 +7,7 @@ import {
   readFileSync,
   readlinkSync,
   realpathSync,
+  type Stats,
   statSync,
 } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
@@ -35,19 +36,47 @@ export function ownerOf(home: string): Owner {
   const owners = [
     quietly(() => lstatSync(keys)),
     ...[home, keys].map((path) => quietly(() => statSync(path))),
-    quietly(() => lstatSync(resolve(home))),
+    nearestEntryOf(resolve(home)),
   ]
   const { uid = 0, gid = 0 } = owners.find((each) => each !== undefined && each.uid !== 0) ?? {}
   return users().find((user) => user.uid === uid) ?? { uid, gid }
 }
 
+/** A missing home counts as that of the user who owns the directory above, and who can put a home there at any moment. */
+function nearestEntryOf(path: string): Stats | undefined {
+  const entry = quietly(() => lstatSync(path))
+  if (entry !== undefined) return entry
+  const above = parentsOf(path)
+    .map((each) => quietly(() => lstatSync(each)))
+    .findLast((each) => each !== undefined)
+  return above && closedAbove(path, above) === undefined ? above : undefined
+}
+
 /** The home's owner, if this process is root and the owner is not. Nobody else can run a node in a directory that only root
- *  can write to, even if its keys are mounted from another user's. */
+ *  can write to, even if its keys are mounted from another user's. @throws HomeError if the owner is unknown. */
 export function otherOwnerOf(home: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const owner = ownerOf(home)
-  if (owner.uid === 0) return undefined
-  return canExchange(`${home}/${newEntry}`, owner) ? owner : undefined
+  if (owner.uid !== 0) return canExchange(`${home}/${newEntry}`, owner) ? owner : undefined
+  requireRootsAlone(home)
+  return undefined
+}
+
+/** A user who may write to a directory of root's can hide the keys that show whose home it is, but cannot forge a key that
+ *  only root can read. @throws HomeError */
+function requireRootsAlone(home: string): void {
+  const stats = quietly(() => statSync(home))
+  if (stats?.isDirectory() !== true || !(stats.mode & 0o022)) return
+  const { keys, nodeSeed, votingSeed } = homePaths(home)
+  const isRootsKey = (path: string) => {
+    const key = quietly(() => lstatSync(path))
+    return key?.uid === 0 && !(key.mode & 0o077)
+  }
+  if (quietly(() => lstatSync(keys).uid) === 0 && [nodeSeed, votingSeed].some(isRootsKey)) return
+  throw new HomeError(
+    'wrong-config',
+    `${home}: it belongs to root, but other users can write to it; give it to the node's user with "chown", or if root runs the node, run "chmod go-w" on it`,
+  )
 }
 
 /** To whom root gives a restored home: its present owner, or if that is root, its former one, who must be able to reach it.

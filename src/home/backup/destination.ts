@@ -1,6 +1,6 @@
 // Replaces the backup in a directory. The new one is built in a subdirectory, so the old one stays whole until a few
 // renames exchange them. The directory itself may be a mount point, and is never renamed.
-import { mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { lockRecord, removeTree } from '../../storage/index.ts'
@@ -76,8 +76,15 @@ export async function replaceBackup(
 
 /** Call before reading a backup. Completes the renames, if a crash has interrupted them. @throws HomeError */
 export async function finishExchange(directory: string): Promise<void> {
-  const { draft } = workPaths(directory)
+  const { work, draft } = workPaths(directory)
   if (!isExchanging(directory)) return
+  // That user chooses where the lock and the renames lead, and whom the manifest names as the owner.
+  const { uid } = lstatSync(work)
+  if (process.geteuid?.() === 0 && uid !== 0)
+    throw new HomeError(
+      'contradiction',
+      `${directory}: it holds an interrupted backup of the user ${uid}; run the command as that user, or give the directory to root`,
+    )
   // A symlink in somebody else's backup must not move files that are outside it.
   if (realpathSync(draft) !== workPaths(realpathSync(directory)).draft) return
   const unlock = await lock(directory)

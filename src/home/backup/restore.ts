@@ -299,15 +299,15 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
  *  at login, so root creates the file for that user only in the home or in /etc/diseq.
  *  @returns also the path that the settings name, if that is another. */
 function accountsTarget(restoring: Restoring): { path?: string; wanted?: string } {
-  const { directory, home, accountsFile, leavesSharedAccounts } = restoring
+  const { directory, home, accountsFile, contents, owner, leavesSharedAccounts } = restoring
   const path = resolve(accountsPathOf(home, accountsFile ? { accountsFile } : loadConfig({ home, env: {} })))
   const allows = (each: string, right: number) => quietly(() => accessSync(each, right) ?? true) === true
   if (path.startsWith(resolve(home) + sep) || allows(path, constants.R_OK)) return { path }
   const canCreate = (each: string): boolean =>
     allows(dirname(each), constants.F_OK) ? allows(dirname(each), constants.W_OK) : canCreate(dirname(each))
-  // Whoever owns the backup may have changed its config.yaml, too.
-  const user = restoring.owner ?? statSync(directory)
-  const isForUser = process.geteuid?.() === 0 && user.uid !== 0
+  // The original home's owner wrote the backup's config.yaml, and whoever owns the backup may have changed it.
+  const user = [owner, statSync(directory), contents.source?.owner].find((each) => each && each.uid !== 0)
+  const isForUser = process.geteuid?.() === 0 && user !== undefined
   if (isForUser ? isSharedAccountsFile(path, user) : !allows(path, constants.F_OK) && canCreate(path))
     return { path }
   if (leavesSharedAccounts && isSharedAccountsName(path)) return { wanted: path }

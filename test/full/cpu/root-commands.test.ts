@@ -511,3 +511,60 @@ test('a mistyped DISEQ_HOME is named when the node cannot be reached', async (t)
     /DISEQ_HOME names \S+mistyped, which is not a node's home/,
   )
 })
+
+test("the owner cannot pass a home off as root's by hiding its keys", { skip }, async (t) => {
+  const { home, secretFile, plant } = aHome(t)
+  lchownSync(home, 0, uid)
+  chmodSync(home, 0o2770)
+  await succeeds('accounts', 'add', 'app', '--home', home)
+  renameSync(join(home, 'keys'), join(home, 'hidden'))
+  const text = readFileSync(join(home, 'accounts.yaml'), 'utf8')
+  writeFileSync(secretFile, text)
+  plant('accounts.yaml')
+  const isRefused = async () => {
+    const { err } = await diseq(['accounts', 'add', 'other', '--home', home])
+    assert.equal(readFileSync(secretFile, 'utf8'), text)
+    assert.match(err, /other users can write to it/)
+  }
+  await isRefused()
+  // As in a mounted secret, which the node reads through its group.
+  mkdirSync(join(home, 'keys'))
+  writeFileSync(join(home, 'keys/node.seed'), readFileSync(join(home, 'hidden/node.seed')), { mode: 0o640 })
+  await isRefused()
+  // No other user can run this node.
+  chmodSync(join(home, 'keys/node.seed'), 0o600)
+  await succeeds('keys', '--home', home)
+})
+
+test("a restore that stays root's creates no file that the former owner has named", { skip }, async (t) => {
+  const { home, ofRoot } = aHome(t)
+  writeFileSync(join(home, '../.profile'), 'accounts: {}\n')
+  writeFileSync(join(home, 'config.yaml'), 'accountsFile: ../.profile\n')
+  await succeeds('backup', join(ofRoot, 'copy'), '--home', home)
+  const output = await succeeds('restore', join(ofRoot, 'copy'), '--home', join(ofRoot, 'trial'))
+  assert.deepEqual(readdirSync(ofRoot).sort(), ['copy', 'secret', 'trial'])
+  assert.match(output, /move the home's accounts.yaml there/)
+})
+
+test("root does not finish another user's backup, whoever its manifest names", { skip }, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t)
+  const [copy, draft] = [join(home, 'copy'), join(home, 'copy/.unfinished/new')]
+  await succeeds('backup', copy, '--no-keys', '--home', home)
+  mkdirSync(draft, { recursive: true })
+  renameSync(join(copy, 'backup.json'), join(draft, 'backup.json'))
+  execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
+  plant('copy/.unfinished/new.lock', ofRoot)
+  const { code, err } = await diseq(['restore', copy, '--home', join(folder, 'new')])
+  assert.deepEqual(readdirSync(ofRoot), ['secret'])
+  assert.notEqual(code, 0)
+  assert.match(err, /run the command as that user/)
+})
+
+test("root creates no home of its own in another user's directory", { skip }, async (t) => {
+  const { home } = aHome(t)
+  // The owner could put its home back, with symlinks, once root has found the path empty.
+  lchownSync(dirname(home), uid, uid)
+  renameSync(home, `${home}.hidden`)
+  await succeeds('keys', '--home', home)
+  assertAllBelongTo(uid, home)
+})
