@@ -1,4 +1,5 @@
 // Persistent storage: the chain database and the signing record, a separate log for double-sign protection.
+export { attestersIn, attestersText } from './attester-text.ts'
 export { type AuditOptions, auditStore } from './audit.ts'
 export {
   type CopyProgress,

@@ -4,14 +4,17 @@ import { dirname, join } from 'node:path'
 import { rulesOf } from '../../codec/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
 import {
+  attestersIn,
   Bookmark,
   type CopyProgress,
+  ForkFile,
   readLastBlock,
   readStoredSets,
   StorageError,
 } from '../../storage/index.ts'
 import { exists, replaceFileSync } from '../../storage/whole-file.ts'
 import type { Genesis, Validator } from '../../types/index.ts'
+import { quietly } from '../../util/quietly.ts'
 import { isFromEarlierRelease } from '../access-checks.ts'
 import { accountsOfHome } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
@@ -74,6 +77,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   if (hasDatabase) await requireWholeDatabase(home)
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
+    await requireIntactRecords(home, genesis)
     const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
     // Before the database, so that it names no block that the copy lacks.
     const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
@@ -100,6 +104,19 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
       files,
     }
   })
+}
+
+/** A node does not start with damaged forks, and lost attester lists cannot be signed again.
+ *  @throws HomeError or StorageError */
+async function requireIntactRecords(home: string, genesis: Genesis): Promise<void> {
+  const { forks, attesters } = homePaths(home)
+  await new ForkFile(forks).load()
+  const text = isThere(attesters) ? readFile(attesters).toString() : undefined
+  if (text !== undefined && quietly(() => attestersIn(text, genesis.hash)) === undefined)
+    throw new HomeError(
+      'wrong-file',
+      `${attesters} is corrupted; copy it back from a backup, or restart the node, which asks its peers for the lists`,
+    )
 }
 
 /** Call before the long copy of the database, so that the files are still those that were checked.

@@ -11,7 +11,7 @@ import { peerIdOfHome, publicVotingKeysOf } from '../keys.ts'
 import { quietly } from '../../util/quietly.ts'
 import type { SignerAddress } from '../signer-address.ts'
 import { isThere, readTextFile } from '../text.ts'
-import { contentsIn, hashFiles } from './contents.ts'
+import { contentsIn, hashFiles, retiredKeyNames } from './contents.ts'
 
 interface Replacement {
   readonly home: string
@@ -46,6 +46,8 @@ export async function requireNoLostFiles(
     new HomeError('exists', `${directory}: it holds other keys than the home's, ${which}; ${keptRemedy}`)
   const { denylist, signer } = settings.config
 
+  for (const name of retiredKeyNames(draft).filter((each) => isSaved(each) && isDrafted(each)))
+    requireSameRetiredKey(name, draft, { home, directory })
   requireDrafted('config.yaml', 'missing', ', or write "{}" to it to use the defaults')
   requireDrafted(nodeKey, 'key file not found')
   const peerId = isSaved(nodeKey) ? peerIdOfHome(directory) : undefined
@@ -67,6 +69,27 @@ export async function requireNoLostFiles(
   )
   if (changed !== undefined) throw otherKeys(`another ${changed}`)
   requireDrafted(vrfKey, 'key file not found')
+}
+
+/** An operator may delete a retired key, but nothing changes one. A damaged copy in the backup may be replaced.
+ *  @throws HomeError */
+function requireSameRetiredKey(
+  name: string,
+  draft: string,
+  { home, directory }: Omit<Replacement, 'settings'>,
+): void {
+  const retired = dirname(dirname(join(home, name)))
+  const [saved, drafted] = [directory, draft].map((each) =>
+    quietly(() => {
+      const text = readTextFile(join(each, name))
+      return publicKeyOfText(retired, text) ?? text.trim()
+    }),
+  )
+  if (saved === undefined || saved === drafted) return
+  throw new HomeError(
+    'wrong-keys',
+    `${join(home, name)}: it differs from the key in ${directory}; copy it back, or delete ${retired} if it is no longer needed`,
+  )
 }
 
 /** Notices a lost or replaced key even where no earlier backup has it. @throws HomeError */

@@ -77,6 +77,9 @@ export class LiveFiles {
     }
     for (let pauses = 0; ; pauses += 1) {
       this.#readManifest(this.hold(current.name))
+      // Only a new database's first manifest names no log. One that has lost later records lists files that are gone.
+      if (this.#listed.firstLog === 0 && current.name !== 'MANIFEST-000001')
+        throw damaged(join(this.#directory, current.name), 'it is truncated')
       this.#holdLogs(listed)
       if (!this.#isRetiringLog || pauses === retiring.pausesMax) return
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retiring.pauseMs)

@@ -83,6 +83,18 @@ test('a damaged, truncated or missing file replaces no backup, and makes none', 
   assert.match(await succeeds('check', '--home', join(folder, 'restored')), /OK: verified up to block 12/)
 })
 
+test('a truncated manifest makes no backup, wherever it ends', async (t) => {
+  const { backup, saving, filesOf } = await aHome(t)
+  const [path = ''] = filesOf(/^MANIFEST-/)
+  const bytes = readFileSync(path)
+  // A record's header has 7 bytes, and gives its length.
+  for (let end = 0; end < bytes.length; end += 7 + bytes.readUInt16LE(end + 4)) {
+    replace(path, bytes.subarray(0, end))
+    await refuses(/let the node repair its database/, ...saving)
+    assert.equal(existsSync(join(backup, 'backup.json')), false)
+  }
+})
+
 test('a backup verifies only the files that have changed, even through its own hard links', async (t) => {
   const { home, backup, saving, filesOf } = await aHome(t)
   const countVerified = async () => {

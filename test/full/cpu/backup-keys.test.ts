@@ -176,3 +176,32 @@ test('a backup has the keys and the date of its start, whatever happens while it
   })
   assert.deepEqual([existsSync(paths.keys), hashesIn(homePaths(backup).keys), time], [false, keys, 1_000])
 })
+
+test('a backup keeps a retired key that is damaged in the home, but not one that was deleted', async (t) => {
+  const { paths, save, isRefused } = aHome(t)
+  const retired = join(paths.keys, 'retired', `before-${'0'.repeat(16)}`)
+  const { votingSeed } = homePaths(retired)
+  writeKeys(retired, randomKeys())
+  await save()
+  const intact = readFileSync(votingSeed, 'utf8')
+  for (const text of ['', 'damaged', 'a'.repeat(64)]) {
+    writeFileSync(votingSeed, text)
+    await isRefused(/retired.*voting.seed: it differs from the key in/)
+  }
+  writeFileSync(votingSeed, intact)
+  sealKeys(retired, 'a passphrase')
+  await save()
+  rmSync(retired, { recursive: true })
+  await save()
+})
+
+test('a damaged record of forks or attesters replaces no backup', async (t) => {
+  const { paths, save, isRefused } = aHome(t)
+  await save()
+  for (const path of [paths.forks, paths.attesters]) {
+    writeFileSync(path, '{"damaged')
+    await isRefused(/(forks|attesters).json.* corrupted/)
+    rmSync(path)
+  }
+  await save()
+})
