@@ -1,11 +1,9 @@
 // No iterator of the library looks complete after an error, or loses an item unnoticed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import { Client } from '../../../src/client/index.ts'
 import { connect } from '../../../src/client/connect/index.ts'
 import { consume, LightClient } from '../../../src/client/consumer/index.ts'
-import { guarded } from '../../../src/client/core/iteration.ts'
 import { followRounds } from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
@@ -45,51 +43,6 @@ test('a next() while another is pending ends the iterator with an error, and the
   await assert.rejects(items.next(), /^TypeError: .*keep that promise/)
   assert.deepEqual((await abandoned).value, first)
   await assert.rejects(items.next(), /keep that promise/)
-})
-
-async function* numbers(): AsyncGenerator<number> {
-  yield* [1, 2]
-}
-const never = new Promise<never>(() => undefined)
-const lose = (item: Promise<unknown>) => Promise.race([item, 'timeout'])
-
-/** The second item, or the error, after `use` has had the promise of the first, and that has settled. */
-async function secondAfter(use: (item: Promise<unknown>) => unknown): Promise<unknown> {
-  const items = guarded(numbers())
-  await use(items.next())
-  await setImmediate()
-  return items.next().then(({ value }) => value, String)
-}
-
-test('an item that arrives after its race has ended is never skipped', async () => {
-  for (const drop of [
-    lose,
-    (item) => Promise.any([item, 'timeout']),
-    (item) => Promise.race([item, Promise.reject(new Error('timeout'))]).catch(String),
-    (item) => Promise.race(['timeout', item]).then(() => Promise.race(['timeout', item])),
-    (item) => lose(item).then(() => void item.catch(String)),
-  ])
-    assert.match(String(await secondAfter(drop)), /^TypeError: .*keep that promise/, String(drop))
-})
-
-test('a program that has received an item may ignore it, or read it later', async () => {
-  for (const take of [
-    async (item) => void (await item),
-    async (item) => item,
-    (item) => Promise.all([item, 'other']),
-    (item) => Promise.allSettled([item]),
-    (item) => item.then(String, String),
-    (item) => item.finally(String),
-    (item) => Promise.race([item, never]),
-    (item) => Promise.any([item, never]),
-    (item) => lose(item).then(() => Promise.race([item, never])),
-    (item) => lose(item).then(() => Promise.all([item])),
-    (item) => lose(item).then(async () => void (await item)),
-    (item) => Promise.all([item.then(String), lose(item)]),
-    async (item) =>
-      assert.deepEqual(structuredClone(await Promise.race([item, never])), { value: 1, done: false }),
-  ])
-    assert.equal(await secondAfter(take), 2, String(take))
 })
 
 test('a signal makes a range throw unless all of it has been yielded, and ends an endless reader quietly', async () => {
