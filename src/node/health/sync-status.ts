@@ -45,7 +45,7 @@ const stuckMaxMs = 30_000
 export function syncStatusOf(facts: SyncFacts): SyncStatus {
   const problem = facts.fault ?? lagProblemOf(facts) ?? connectionProblemOf(facts)
   const isBehind = problem?.code === 'catching-up' || facts.bestKnownHeight > facts.height
-  const isAtTip = () => !isBehind && isChainAtMost(facts.height, facts)
+  const isAtTip = () => !isBehind && (isInEveryQuorum(facts) || isChainAtMost(facts.height, facts))
   return {
     readiness: problem === undefined ? { isReady: true } : { ...problem, isBehind, isAtTip: isAtTip() },
     isNearTip:
@@ -108,6 +108,12 @@ function connectionProblemOf(facts: SyncFacts): NotReady | undefined {
 /** The highest height of the chain at which a node is still near the tip. */
 export function nearTipMaxOf(height: Height, eraBlocks: number): Height {
   return height + Math.max(behindMax, eraBlocks / 4)
+}
+
+/** Whether no block can have become final without this node's vote, as in a chain of two or three validators. */
+function isInEveryQuorum({ validator, isRecovering, powers, thresholds }: SyncFacts): boolean {
+  if (validator === undefined || isRecovering) return false
+  return !isQuorum(thresholds, thresholds.powerTotal - powerOf(powers, new Set([validator])))
 }
 
 /** Whether every quorum includes an online validator that has no final block above this height. */

@@ -53,6 +53,9 @@ test('a node that is not ready is at the tip only if every quorum has a validato
     [{ validator: 3, claims: [1_000], best: 1_001 }, false],
     [{ validator: 3, claims: [1_000], isRecovering: true }, false],
     [{ validator: 6, count: 7, claims: [1_000] }, false],
+    [{ validator: 1, count: 2 }, true],
+    [{ validator: 1, count: 2, best: 1_001 }, false],
+    [{ validator: 1, count: 2, isRecovering: true }, false],
   ] as const)
     assert.equal(syncStatusOf(factsOf(node)).readiness.isAtTip, isAtTip, JSON.stringify(node))
 })
