@@ -160,8 +160,9 @@ const chapters: Chapters = {
 
     // 3. The old node and its signer stop.
     await next.until('diseq status', 'voting key    signing')
+    // In a closed network, an outgoing validator no longer serves its clients.
+    story.servers.set('anna', next)
     await story.whenSettled(async () => {
-      story.servers.set('anna', next)
       await old.until('diseq status || true', '…can be shut down…')
     })
     await Promise.all([old.destroy(), signer.destroy(), next.type('systemctl stop diseq')])
