@@ -56,6 +56,8 @@ class Ledger:
         sent = [each for each in slots[:-1] if not isinstance(each, Message)]
         unsent = [each for each in slots if isinstance(each, Message)]
         may_become_final = len(sent) < (self.exposed_count if has_ended else len(slots) - 1)
+        # A node also refuses the resend of a split group, whose messages are final.
+        may_become_final |= isinstance(error, Error) and error.code == 'not-a-group'
         # Several calls can end with one object, as when their sources await one future. Only the first may write to it.
         own = error if vars(error).setdefault('sent', sent) is sent else copy_of(error)
         vars(own).update(sent=sent, unsent=unsent, may_become_final=may_become_final)

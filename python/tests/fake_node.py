@@ -41,6 +41,7 @@ class FakeNode(ThreadingHTTPServer):
         self.quota_bytes = math.inf
         """A write with more data is refused, and its client is told to return after `retry_after` seconds."""
         self.retry_after, self.refused_count = 3_600, 0
+        self.refuses_groups = False
         self.is_open = threading.Event()
         """While it is clear, writes are stored but not acknowledged."""
         self.is_open.set()
@@ -93,6 +94,8 @@ class _Handler(BaseHTTPRequestHandler):
             placed = [{**each, 'height': 1, 'index': 0, **node.positions.get(each['id'], {})} for each in states]
             return self.respond(200, {'messages': placed})
         write = [base64.b64decode(each['data']) for each in body]
+        if node.refuses_groups and 'group' in self.path:
+            return self.respond(409, {'type': 'urn:diseq:problem:not-a-group', 'code': 'not-a-group', 'index': 0})
         if sum(map(len, write)) > node.quota_bytes:
             node.refused_count += 1
             return self.respond(429, {'type': 'urn:diseq:problem:over-quota'})

@@ -38,3 +38,9 @@ class Groups(unittest.TestCase):
 
         with self.assertRaisesRegex(RefusedError, 'not as a group'):
             asyncio.run(send())
+
+    def test_the_messages_of_a_refused_group_may_be_final(self) -> None:
+        self.node.refuses_groups = True
+        with self.assertRaises(RefusedError) as raised:
+            self.client.send_group([A, B])
+        self.assertEqual((raised.exception.code, raised.exception.may_become_final), ('not-a-group', True))

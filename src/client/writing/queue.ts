@@ -142,7 +142,9 @@ export class Queue {
       this.#noteFailed(entry)
       entry.isOwed = !(error instanceof Cancelled)
     }
-    caller.reject(withOutcome(error, { ids, index, mayBecomeFinal: entry.copies > 0 }))
+    // A node also refuses the resend of a split group, whose messages are final.
+    const mayBeSplit = error instanceof ClientError && error.problemCode === 'not-a-group'
+    caller.reject(withOutcome(error, { ids, index, mayBecomeFinal: entry.copies > 0 || mayBeSplit }))
     if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
   }
 

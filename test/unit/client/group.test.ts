@@ -56,3 +56,17 @@ test('a wait for a group succeeds only if its messages are final next to each ot
     assert.equal((await sendWith({ height, index }, false)).length, 2)
   }
 })
+
+test('the refused resend of a split group says that its messages may be final', async () => {
+  const problem = { type: 'urn:diseq:problem:not-a-group', code: 'not-a-group', index: 0 }
+  const client = new Client({
+    nodes: ['http://node'],
+    fetch: async (_url, init) =>
+      init?.method === 'POST' ? Response.json(problem, { status: 409 }) : Response.json({ finalHeight: 0 }),
+  })
+  const messages = ['a', 'b'].map((text) => ({ data: Buffer.from(text), timestamp: 1 }))
+  await assert.rejects(client.send(messages, { isGroup: true }), {
+    problemCode: 'not-a-group',
+    mayBecomeFinal: true,
+  })
+})
