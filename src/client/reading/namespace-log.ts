@@ -60,7 +60,9 @@ export async function readPage(
   const name = nameOf(namespace)
   requireOptions('readPage', options)
   const ask = (node: OneNode) => askPage(node, name, options)
-  const { run: _, ...page } = await new Coverage(context).first(ask, boundsOf(options))
+  const { run: _, ...page } = await new Coverage(context)
+    .first(ask, boundsOf(options))
+    .catch((error: unknown) => rethrowNamingOldest(error, options))
   return page
 }
 
@@ -82,21 +84,35 @@ export async function* readLog(
     requireNotAborted()
     const previous = page
     const query: ReadOptions = { ...options, from: previous?.next ?? options.from, limit }
-    page = await coverage.first(async (node) => {
-      const candidate = await askPage(node, name, query)
-      // A rollback restarts a node, so pages from one run of it are of one history.
-      const { run } = candidate.answer
-      const isOtherRun = run === undefined || run !== previous?.run
-      if (previous?.next && isOtherRun && candidate.height >= (last?.height ?? 0))
-        await requireSameHistory(node, name, options, { last, next: previous.next })
-      return candidate
-    }, boundsOf(query))
+    page = await coverage
+      .first(async (node) => {
+        const candidate = await askPage(node, name, query)
+        // A rollback restarts a node, so pages from one run of it are of one history.
+        const { run } = candidate.answer
+        const isOtherRun = run === undefined || run !== previous?.run
+        if (previous?.next && isOtherRun && candidate.height >= (last?.height ?? 0))
+          await requireSameHistory(node, name, options, { last, next: previous.next })
+        return candidate
+      }, boundsOf(query))
+      .catch((error: unknown) => rethrowNamingOldest(error, options))
     last = page.messages.at(-1) ?? last
     for (const message of page.messages) {
       requireNotAborted()
       yield message
     }
   }
+}
+
+/** A read without a lower bound needs block 1, so its error says how to do without pruned blocks. */
+function rethrowNamingOldest(error: unknown, options: ReadOptions): never {
+  const end = options.order === 'desc' ? 'to' : 'from'
+  if (error instanceof ClientError && isPruned(error) && (options[end] ?? options.since) === undefined)
+    throw new ClientError(
+      error.code,
+      `${error.message.replace(/\.$/, '')}; to skip the pruned blocks, pass ${end}: 'oldest'`,
+      error,
+    )
+  throw error
 }
 
 /** Checks that a node has the last message that was read, in a block of the same time, and none between it and `next`. A node

@@ -101,6 +101,16 @@ test("a node of another chain, or one that denies the read, does not extend a re
     assert.match(await read(denied, { order }), /only has blocks from height 4/)
 })
 
+test('a read that needs pruned blocks only by default names the option that skips them', async () => {
+  assert.match(await read(over('pruned')), /pass from: 'oldest'$/)
+  assert.match(await read(over('pruned'), { order: 'desc' }), /pass to: 'oldest'$/)
+  assert.match(await read(over('pruned'), { from: 2 }), /^(?!.*'oldest').*only has blocks from height 4/)
+  await assert.rejects(new Client(over('pruned')).readPage('log'), {
+    status: 410,
+    message: /from: 'oldest'$/,
+  })
+})
+
 test('a read fails if the only node that has the last blocks goes down', async (t) => {
   stopTimers(t)
   let requests = 0
