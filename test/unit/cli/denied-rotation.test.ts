@@ -443,3 +443,15 @@ test("a decoy in a request does not keep the company's real key from being denie
   assert.equal(meantIf('incoming')?.peerId, 'key2')
   assert.equal(meantIf('denylist', 'incoming'), undefined)
 })
+
+test('a former validator joins the allowlist only with --of', async (t) => {
+  const node = aCommandedNode(t)
+  node.apply(removal)
+  await node.run('deny', dansKey)
+  await node.run('allow', dansKey)
+  for (const word of [dansKey, dansName])
+    await assert.rejects(node.run('allow', word), /is a former validator, .* pass --of self/)
+  assert.deepEqual(node.listsInHome(), { allowlist: [], denylist: [] })
+  await node.run('allow', dansKey, '--of', 'self')
+  assert.deepEqual(node.listsInHome().allowlist, [`${dansKey}@self`])
+})

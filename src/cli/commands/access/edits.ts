@@ -62,7 +62,8 @@ export const edits = {
       owner === undefined &&
       (isCompany ||
         reasons.includes('account') ||
-        ((isClosed || reasons.includes('incoming')) && reasons.includes('denylist')) ||
+        ((isClosed || reasons.includes('incoming') || reasons.includes('former-validator')) &&
+          reasons.includes('denylist')) ||
         (offline
           ? offline.denylist.includes(peerId) || reasons.includes('denylist')
           : reasons.includes('validator') && !reasons.includes('unconfirmed')))
@@ -205,7 +206,11 @@ function faultOf(
   const isListed = edit.placesOf(peer, { owner, isClosed }).allowlist
   const isOwned =
     owner === undefined ? peer.owner !== null || peer.reasons.includes('validator') : owner !== null
-  return isClosed && isListed && !isOwned ? ownerRequired : undefined
+  if (!isListed || isOwned) return undefined
+  if (isClosed) return ownerRequired
+  return owner === undefined && peer.reasons.includes('former-validator')
+    ? 'is a former validator, and the allowlist would let it read and write everything; if you mean that, pass --of self'
+    : undefined
 }
 
 /** Resolves with the peers that were on the allowlist. */
