@@ -79,10 +79,11 @@ export function withoutAnonymous(file: AccountsFile, names: readonly string[]): 
   return { ...file, ...Object.fromEntries(names.map((name) => [name, { bytesPerDay: 0 }])) }
 }
 
-/** The namespaces on an account's bill. One that only reads, and may read everything, gets everybody's. */
-export function billedPatterns(terms: Terms): readonly string[] {
-  const isObserver = terms.read === 'all' && !grants(terms, 'write')
-  return terms.namespaces === undefined || isObserver ? ['*'] : terms.namespaces
+/** The namespaces on an account's bill. Undefined if it has some, may not write and reads everything, because it may be a
+ *  suspended customer's, or an auditor's that wants everybody's. */
+export function billedPatterns(terms: Terms): readonly string[] | undefined {
+  if (terms.read !== 'all' || grants(terms, 'write')) return terms.namespaces ?? ['*']
+  return terms.namespaces?.length ? undefined : ['*']
 }
 
 /** The ways around a file's restrictions that this node leaves open, each with its remedy. */

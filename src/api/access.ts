@@ -78,8 +78,8 @@ export function parametersOf({ params, query }: FastifyRequest, name: string): s
   return [params, query].flatMap((part) => (part as Record<string, string | string[]>)[name] ?? [])
 }
 
-/** The namespaces that a request selects, or else those of its account. A final `*` matches any rest. */
-export function patternsOf(request: FastifyRequest): readonly string[] {
+/** The namespaces that a request selects, or else those of its account, if that is clear. A final `*` matches any rest. */
+export function patternsOf(request: FastifyRequest): readonly string[] | undefined {
   const prefixes = parametersOf(request, 'prefix').map((prefix) => `${prefix}*`)
   const named = [...parametersOf(request, 'namespace'), ...prefixes]
   if (named.length > 0) return named
@@ -90,7 +90,7 @@ export function patternsOf(request: FastifyRequest): readonly string[] {
 function needsOf(request: FastifyRequest): readonly Need[] {
   const { shows = 'all' } = request.routeOptions.config
   if (shows === 'public') return []
-  if (shows === 'patterns') return ['chain', ...patternsOf(request).map(needOfPattern)]
+  if (shows === 'patterns') return ['chain', ...(patternsOf(request) ?? []).map(needOfPattern)]
   if (shows !== 'namespaces' && shows !== 'prefix') return [shows]
   const named = parametersOf(request, shows === 'prefix' ? shows : 'namespace')
   if (shows === 'prefix') return (named.length === 0 ? [''] : named).map((prefix) => ({ prefix }))

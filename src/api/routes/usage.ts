@@ -84,6 +84,11 @@ export function registerUsageRoute(scope: FastifyInstance, { ports }: ApiContext
   const options = { schema, preValidation: listNamespaces, config: { shows: 'patterns' } } as const
   scope.get<{ Querystring: Query }>('/v1/usage', options, async (request, reply) => {
     const patterns = patternsOf(request)
+    if (patterns === undefined)
+      throw new ApiError(
+        'invalid-parameter',
+        'This account has namespaces, but only reads, and reads everything; name the namespaces to count, or * for all.',
+      )
     for (const pattern of patterns) requireNamespace(pattern.replace(/\*$/, ''))
     const { after = '' } = request.query
     const limit = Math.max(1, numberOf(request.query.limit, limits))

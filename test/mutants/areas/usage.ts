@@ -32,7 +32,7 @@ export default [
   },
   {
     name: 'usage-of-other-accounts',
-    patch: { file: 'api/access.ts', from: ', ...patternsOf(request).map(needOfPattern)]', to: ']' },
+    patch: { file: 'api/access.ts', from: ', ...(patternsOf(request) ?? []).map(needOfPattern)]', to: ']' },
     killedBy: "a customer's usage covers its own namespaces",
   },
   {

@@ -29,6 +29,7 @@ const terms = {
   acme: { namespaces: ['acme/*', 'shared'], read: 'own', bytesPerDay: 86_400_000, burstBytes: 50_000 },
   dropper: { namespaces: ['bolt/*'] },
   admin: { namespaces: ['admin/*'], read: 'all', bytesPerDay: 0 },
+  auditor: { read: 'all', bytesPerDay: 0 },
 } as const
 
 function someAccounts(now = () => 0): Accounts {
@@ -126,7 +127,11 @@ test("a customer's usage covers its own namespaces and no others", async (t) => 
   const { get, count } = await aServer(t, blocks, someAccounts())
   assert.equal(await count('to=5'), '61 in 1-5')
   assert.equal(await count('to=5&prefix=acme/b'), '8 in 1-5')
-  assert.equal(await count('to=5', 'admin'), '127 in 1-5')
+  assert.equal(await count('to=5', 'auditor'), '127 in 1-5')
+  assert.equal(await count('to=5&namespace=*', 'admin'), '127 in 1-5')
+  const unclear = await get('/v1/usage', bearerOf('admin'))
+  assert.equal(unclear.statusCode, 400)
+  assert.match(unclear.json().detail, /name the namespaces to count/)
   const foreign = [
     'prefix=',
     'prefix=acme',
