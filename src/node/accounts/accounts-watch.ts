@@ -39,7 +39,8 @@ export class AccountsWatch {
   /** The file allows anonymous writes, and this node is closed. */
   #isOverruled = false
 
-  /** Runs until the node stops. @throws HomeError if the file is invalid, or is required and missing. */
+  /** Runs until the node stops. @throws HomeError if the file is invalid, or is required and missing;
+   *  the system error if the guards cannot be recorded. */
   constructor(home: OpenHome, accounts: Accounts, network: Network) {
     this.#home = home
     this.#accounts = accounts
@@ -70,7 +71,7 @@ export class AccountsWatch {
       accountsOfHome(home.home, settings) ??
       accountsOfHome(home.home, reloadSettings(home.home, settings.layers))
     if (file === undefined) {
-      this.#recordGuards()
+      this.#recordGuards(false)
       this.#writeToken()
       return
     }
@@ -97,6 +98,7 @@ export class AccountsWatch {
   }
 
   #apply(written: AccountsFile): void {
+    this.#recordGuards(true)
     const { config } = this.#home
     const file = effectiveAccounts(written, config)
     const anonymous = [written.anonymousClients, written.anonymousPeers]
@@ -108,7 +110,6 @@ export class AccountsWatch {
       read: 'all',
     } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
-    this.#recordGuards()
     this.#writeToken()
   }
 
@@ -120,18 +121,14 @@ export class AccountsWatch {
     )
   }
 
-  #recordGuards(): void {
-    const { home, config, settings, log } = this.#home
-    const hasAccounts = this.#accounts.file !== undefined
+  /** No accounts apply without this record, or the loss of their file would open the node. @throws the system error */
+  #recordGuards(hasAccounts: boolean): void {
+    const { home, config, settings } = this.#home
     // A chain id needs no record, and earlier releases refuse a file with this option.
     const closed = sourceOf(settings, 'closed') === undefined ? 'off' : config.closed
-    try {
-      recordAccounts(home, hasAccounts ? config.accountsFile : undefined)
-      if (config.keepGuards === 'on')
-        recordGuards(home, { ...config, closed, requireAccounts: hasAccounts ? 'on' : 'off' })
-    } catch (error) {
-      log.warn({ error }, 'cannot record the guards')
-    }
+    recordAccounts(home, hasAccounts ? config.accountsFile : undefined)
+    if (config.keepGuards === 'on')
+      recordGuards(home, { ...config, closed, requireAccounts: hasAccounts ? 'on' : 'off' })
   }
 }
 
