@@ -3,6 +3,7 @@
 import { chmodSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isFromEarlierRelease } from '../../../home/access-checks.ts'
 import { isHalfRestored } from '../../../home/backup/unfinished-restore.ts'
 import { isClosedChain } from '../../../home/closed.ts'
 import { loadConfig } from '../../../home/config.ts'
@@ -57,7 +58,14 @@ async function requireOwnVolume(pod: Pod, env: Terminal['env']): Promise<void> {
     env,
   )
   const held = validators.find((each) => each.peerId === peerId)
-  if (held !== undefined && held.name !== name) throw new HomeError('wrong-keys', foreignKeys(held, pod))
+  if (held !== undefined && held.name !== name)
+    throw new HomeError(
+      'wrong-keys',
+      // Earlier releases let a validator have another name than its pod.
+      isFromEarlierRelease(home)
+        ? `This volume has the keys of ${held.name}. If that validator has always run in the pod ${name}, keep the claim, and write "${name} ${peerId}" to ${paths.pod}. If another pod has these keys, they would double-sign here: restore the backup of ${name} on a new claim.`
+        : foreignKeys(held, pod),
+    )
   replaceFileSync(paths.pod, `${name} ${peerId}\n`)
 }
 
