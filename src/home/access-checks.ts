@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import { type AccountsFile, restrictsReading, splitEntry } from '../accounts/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
+import type { Validator } from '../types/index.ts'
 import { accountsOfHome } from './accounts-file.ts'
 import { checkpointIn } from './checkpoint.ts'
 import { closesAccounts, effectiveAccounts, isClosedNode } from './closed.ts'
@@ -21,7 +22,7 @@ const anonymousLines = {
 }
 
 /** @throws HomeError if the home's node must not start with its keys or its accounts. */
-export function checkAccessSettings(home: string, settings: Settings): void {
+export async function checkAccessSettings(home: string, settings: Settings): Promise<void> {
   const { config } = settings
   requirePrivateKeys(home)
   const file = accountsOfHome(home, settings)
@@ -31,7 +32,7 @@ export function checkAccessSettings(home: string, settings: Settings): void {
   requireLatestFile(home, path)
   // A node that has run refuses only the entries, so that neither an edit nor an adopted guard stops a validator.
   if (isClosedNode(config) && !(isThere(paths.database) && isThere(paths.upgraded)))
-    requireOwners(home, file, settings)
+    await requireOwners(home, file, settings)
   // Releases up to 0.9.0 admitted every peer to such a node. Dropping its sentries or followers unasked could halt the chain.
   const isImplied =
     permissioningOf(settings) === 'by-accounts' && restrictsReading(effectiveAccounts(file, config))
@@ -59,9 +60,13 @@ export function listedPeersOf({
 }
 
 /** @throws HomeError with the steps that give an owner to each entry that a closed node would refuse. */
-function requireOwners(home: string, { accounts = {} }: AccountsFile, settings: Settings): void {
-  const [paths, { config }] = [homePaths(home), settings]
-  const { validators } = checkpointIn(paths)?.set ?? readGenesisFile(paths.genesis)
+async function requireOwners(
+  home: string,
+  { accounts = {} }: AccountsFile,
+  settings: Settings,
+): Promise<void> {
+  const { config } = settings
+  const validators = await latestValidators(home)
   const owned = config.allowlist.filter((entry) => splitEntry(entry).owner !== undefined)
   const exempt = [...owned, ...config.denylist, ...validators.map(({ peerId }) => peerId)]
   // `access allow` edits config.yaml, which a variable or a flag overrides.
@@ -83,6 +88,18 @@ function requireOwners(home: string, { accounts = {} }: AccountsFile, settings: 
       'wrong-config',
       `${home}: on a closed node every listed peer and account needs an owner, which is a validator's name or self; remove these entries, or ${steps.join(', ')}`,
     )
+}
+
+/** Those with voting power in the newest set that the home has. */
+async function latestValidators(home: string): Promise<readonly Validator[]> {
+  const paths = homePaths(home)
+  // Loads the storage code only when it is needed.
+  const { readStoredSets } = await import('../storage/index.ts')
+  // A new home has no database, and a damaged one must not keep the node from starting its repair.
+  const stored = await readStoredSets(paths.database).catch(() => undefined)
+  const sets = [stored?.stored.at(-1), checkpointIn(paths)].flatMap((each) => each?.set ?? [])
+  const { validators } = sets.sort((a, b) => b.number - a.number)[0] ?? readGenesisFile(paths.genesis)
+  return validators.filter(({ power }) => power > 0)
 }
 
 /** Until a node starts with another accounts file, `diseq accounts` edits the previous one. A revocation there must not be lost.

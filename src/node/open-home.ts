@@ -80,7 +80,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const genesis = readGenesisFile(paths.genesis)
   checkFaultModel(node.config, genesis.faultModel)
   const localIdentity = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
-  checkAccessSettings(home, node.settings)
+  await checkAccessSettings(home, node.settings)
   try {
     markUpgraded(home)
   } catch (error) {

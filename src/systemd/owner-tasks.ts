@@ -54,7 +54,7 @@ export const tasks = {
   verifiedContents,
   digestOfHome,
   unappliedOptions: ({ home, env }: NodeHome) => unappliedOptions(home, env),
-  checkAccessSettings: (node: NodeHome) => void checkAccessSettings(node.home, loadSettings(node)),
+  checkAccessSettings: (node: NodeHome) => checkAccessSettings(node.home, loadSettings(node)),
   peerIdsOf: (node: NodeHome) => ({
     peerId: peerIdOfHome(node.home),
     formerPeerIds: loadConfig(node).denylist,

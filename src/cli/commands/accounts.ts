@@ -316,7 +316,7 @@ async function list(options: Options, { terminal }: Context): Promise<void> {
       : effectiveAccounts(accountsOfHome(target.home, target.settings) ?? {}, target.settings.config)
   // With this shell's variables, so that an operator can check those of the service before an upgrade.
   if (target.kind === 'of-home')
-    checkAccessSettings(target.home, loadSettings({ home: target.home, env: terminal.env }))
+    await checkAccessSettings(target.home, loadSettings({ home: target.home, env: terminal.env }))
   const entries = entriesOf(file).set('anonymousPeers', { ...file.anonymousPeers, read: 'all' })
   const rows = [...entries].map(([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
     name,

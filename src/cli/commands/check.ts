@@ -46,7 +46,7 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
     onProgress: progressOn(terminal, checkStages),
   })
   try {
-    checkAccessSettings(home, loadSettings({ home, env: {} }))
+    await checkAccessSettings(home, loadSettings({ home, env: {} }))
   } catch (error) {
     // Not a problem of the chain: a copy of a home is often checked where its accounts file is not.
     terminal.note(`The node would not start: ${lineOf(error)}.`)

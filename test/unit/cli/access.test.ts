@@ -6,12 +6,18 @@ import { tokenHashOf } from '../../../src/accounts/index.ts'
 import { allowNotes } from '../../../src/cli/commands/access/notes.ts'
 import { resolveOwner } from '../../../src/cli/owners.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
+import { makeSet, setOfGenesis } from '../../../src/codec/index.ts'
+import { sha256 } from '../../../src/crypto/native/index.ts'
 import { checkAccessSettings } from '../../../src/home/access-checks.ts'
 import { loadConfig, loadSettings } from '../../../src/home/config.ts'
+import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { findValidator } from '../../../src/membership/propose.ts'
+import { checked } from '../../../src/storage/checked-store.ts'
+import { LevelStore } from '../../../src/storage/index.ts'
+import { putSet } from '../../../src/storage/set-records.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { diseq } from '../../support/operators.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -108,13 +114,33 @@ test('the check before an upgrade names every entry that needs an owner, and the
   await run('accounts list')
   const checkWith = (DISEQ_ALLOWLIST: string) => {
     const home = join(folder, 'node0')
-    checkAccessSettings(home, loadSettings({ home, env: { DISEQ_ALLOWLIST } }))
+    return checkAccessSettings(home, loadSettings({ home, env: { DISEQ_ALLOWLIST } }))
   }
-  assert.throws(
-    () => checkWith(peer),
+  await assert.rejects(
+    checkWith(peer),
     new RegExp(`write ${peer}@OWNER-ID or ${peer}@self in DISEQ_ALLOWLIST`),
   )
-  checkWith([peer, sentry, hidden].map((id) => `${id}@self`).join())
+  await checkWith([peer, sentry, hidden].map((id) => `${id}@self`).join())
+})
+
+test('the check before an upgrade asks for the owner of a listed former validator', async (t) => {
+  const { folder, idOf, run, fails } = aStoppedHome(t)
+  const paths = homePaths(join(folder, 'node0'))
+  appendFileSync(paths.config, `allowlist: [${idOf('node1')}, ${idOf('node3')}]\n`)
+  writeFileSync(paths.accounts, 'accounts: {}\n')
+  await run('accounts list')
+  const first = setOfGenesis(readGenesisFile(paths.genesis))
+  const validators = first.validators.map((each) => (each.name === 'node3' ? { ...each, power: 0 } : each))
+  const store = await LevelStore.open(paths.database)
+  await checked(store).write(
+    putSet({ from: 5, set: makeSet({ ...first, number: first.number + 1, validators }, sha256) }),
+    { sync: true },
+  )
+  await store.close()
+  const step = `access allow ${idOf('node3')} --of`
+  await fails('accounts list', new RegExp(`or run "diseq ${step} OWNER"$`, 'm'))
+  await run(`${step} self`)
+  await run('accounts list')
 })
 
 test('a mistyped id is neither removed nor denied', async (t) => {
