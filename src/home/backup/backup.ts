@@ -1,7 +1,7 @@
 // `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
 import { mkdirSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { rulesOf } from '../../codec/index.ts'
+import { contentOfList, rulesOf } from '../../codec/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
 import {
   attestersIn,
@@ -78,6 +78,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
     await requireIntactRecords(home, genesis)
+    requireNoLostLists(draft, options, genesis)
     const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
     // Before the database, so that it names no block that the copy lacks.
     const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
@@ -117,6 +118,20 @@ async function requireIntactRecords(home: string, genesis: Genesis): Promise<voi
       'wrong-file',
       `${attesters} is corrupted; copy it back from a backup, or restart the node, which asks its peers for the lists`,
     )
+}
+
+/** A node never discards an attester list, but begins an empty file if it has lost its own. @throws HomeError */
+function requireNoLostLists(draft: string, { home, directory }: BackupOptions, genesis: Genesis): void {
+  const listsIn = (each: string) =>
+    quietly(() =>
+      attestersIn(readFile(homePaths(each).attesters).toString(), genesis.hash).lists.map(contentOfList),
+    ) ?? []
+  const drafted = new Set(listsIn(draft))
+  if (listsIn(directory).every((list) => drafted.has(list))) return
+  throw new HomeError(
+    'missing',
+    `${homePaths(home).attesters}: it lacks attester lists that the backup in ${directory} has; stop the node and copy that file back, or wait until the node has them from its peers`,
+  )
 }
 
 /** Call before the long copy of the database, so that the files are still those that were checked.

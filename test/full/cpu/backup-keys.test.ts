@@ -16,9 +16,11 @@ import { type TestContext, test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { backUp } from '../../../src/home/backup/backup.ts'
 import { loadSettings } from '../../../src/home/config.ts'
+import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { nextKeysHome, requireWholeKeySet } from '../../../src/home/key-rotation.ts'
 import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
+import { attestersText } from '../../../src/storage/index.ts'
 import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -203,5 +205,30 @@ test('a damaged record of forks or attesters replaces no backup', async (t) => {
     await isRefused(/(forks|attesters).json.* corrupted/)
     rmSync(path)
   }
+  await save()
+})
+
+test('a home that has lost attester lists replaces no backup that has them', async (t) => {
+  const { paths, save, isRefused } = aHome(t)
+  const card = { validator: 0, address: new Uint8Array(20).fill(1), card: new Uint8Array(64).fill(2) }
+  const keep = (...powers: number[]) => {
+    const lists = powers.map((power) => ({
+      height: power,
+      threshold: power,
+      attesters: [{ ...card, power }],
+      attestations: [],
+    }))
+    writeFileSync(
+      paths.attesters,
+      attestersText({ cards: [card], lists }, readGenesisFile(paths.genesis).hash),
+    )
+  }
+  keep(1, 2)
+  await save()
+  for (const lose of [() => rmSync(paths.attesters), () => keep(), () => keep(2, 3)]) {
+    lose()
+    await isRefused(/attesters.json: it lacks attester lists/)
+  }
+  keep(1, 2, 3)
   await save()
 })
