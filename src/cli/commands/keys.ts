@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { isEncrypted } from '../../home/encrypted-key.ts'
 import { homePaths } from '../../home/home.ts'
+import { HomeError } from '../../home/home-error.ts'
 import { finishRotation, nextKeysHome, retiredHomes } from '../../home/key-rotation.ts'
 import {
   hasKeys,
@@ -77,11 +78,13 @@ function makeNextKeys(options: Options, context: Context): void {
   requireHome(home)
   const next = nextKeysHome(home)
   if (name === '') throw new UsageError('--rotate requires --name; it may be the present name')
-  const staysEncrypted = !decrypt && !hasKeys(next) && isEncrypted(readTextFile(homePaths(home).votingSeed))
+  // Whoever has stolen the present keys may have the waiting ones too, but a signed request may name those.
   if (hasKeys(next))
-    context.terminal.note(
-      `Warning: these keys have been waiting since ${formatTime(statSync(homePaths(next).nodeSeed).mtimeMs)}. If this home's keys may have been stolen since, delete ${next} and repeat the command.`,
+    throw new HomeError(
+      'exists',
+      `${next}: new keys have been waiting since ${formatTime(statSync(homePaths(next).nodeSeed).mtimeMs)}; if this home's keys may have been stolen since, delete that directory and repeat the command. Otherwise print their record with "diseq keys --name NAME --home ${next}"`,
     )
+  const staysEncrypted = !decrypt && isEncrypted(readTextFile(homePaths(home).votingSeed))
   makeOrShowKeys({ ...options, home: next, ...(staysEncrypted && { encrypt: true }) }, context)
   context.terminal.note(
     `New peer id: ${publicNodeKeyOf(next).peerId}. Once the change request is signed, stop the node and run "diseq keys --rotate --finish".`,

@@ -29,7 +29,7 @@ import { type AccessView, accessView } from '../../../src/node/api/access-view.t
 import { denialWarnings, permissionsStatus } from '../../../src/node/health/permissions-view.ts'
 import { ValidatorSets } from '../../../src/replica/index.ts'
 import type { SetRequest } from '../../../src/types/index.ts'
-import { succeeds } from '../../support/backups.ts'
+import { refuses, succeeds } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 import { aValidator, genesisOf, requestFrom, votingSeedOf } from '../../support/set-changes.ts'
 
@@ -404,11 +404,13 @@ test('a node with an older database keeps the files that it has signed since', a
   assert.deepEqual([...aNode(t, { home, past }).start().incoming.open.keys()], [newKey])
 })
 
-test('`keys --rotate` warns that waiting keys may be stolen too', async (t) => {
+test('`keys --rotate` refuses waiting keys, which may be stolen too', async (t) => {
   const { home } = aCommandedNode(t)
-  const rotate = () => succeeds('keys', '--rotate', '--name', 'dan', '--home', home)
-  assert.doesNotMatch(await rotate(), /stolen/)
-  assert.match(await rotate(), /waiting since .* stolen since, delete .*keys\/next and repeat/)
+  const naming = ['keys', '--name', 'dan', '--home']
+  const votingKeyIn = (output: string) => /"votingKey": ?"(\w+)"/.exec(output)?.[1] ?? assert.fail(output)
+  const votingKey = votingKeyIn(await succeeds(...naming, home, '--rotate'))
+  await refuses(/keys\/next: new keys have been waiting since .* stolen/, ...naming, home, '--rotate')
+  assert.equal(votingKeyIn(await succeeds(...naming, join(home, 'keys/next'))), votingKey)
 })
 
 test('allowing a denied id that nothing covers lists it, as in release 0.8.0, and says so', async (t) => {

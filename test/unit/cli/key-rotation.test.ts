@@ -46,7 +46,7 @@ test('rotated keys wait until --finish, and may then sign beside the old databas
   const { home, paths, rotate, old } = await aHome(t)
   assert.match((await rotate('--finish')).err, /no new keys are waiting/)
   const { votingKey, vrfKey, nodeKey, peerId } = await rotate('--name', 'dan', '--own-vrf-key')
-  assert.equal((await rotate('--name', 'dan')).votingKey, votingKey)
+  assert.match((await rotate('--name', 'dan')).err, /new keys have been waiting/)
   assert.deepEqual(keysOf(home), old)
 
   writeFileSync(paths.incoming, '[]')
