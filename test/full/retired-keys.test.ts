@@ -47,6 +47,12 @@ test('keys that contracts and sealed messages need', async (t) => {
     const request = await operators.propose(anna, ...adding)
     await assert.rejects(waitOn(request), /node1 does not attest/)
     await waitOn(request, [ben.name])
+    // Its claim has not arrived yet.
+    const own = await askOwnNode(anna.url)
+    const peers = (await own.client.peers()).map((peer) => ({ ...peer, attests: undefined }))
+    t.mock.method(own.client, 'peers', async () => peers)
+    const waiting = waitForAttesters({ file: readRequest(request), own, terminal }, 1)
+    await assert.rejects(waiting, /node1 does not attest/)
 
     const ready = await diseq(['validators', 'ready', request, '--home', ben.home, '--node', ben.url])
     const files = [...(await operators.sign(request, [anna])), operators.file('ready.json', ready.out)]

@@ -31,8 +31,9 @@ export async function waitForAttesters(options: Options, waitMaxMs = 60_000): Pr
   const incoming = incomingOf(own.set, file.request).filter(({ index }) => !exempt.includes(index))
   if (incoming.length === 0) return
   const nodes = await nodesAround(own)
+  // A peer's claim arrives a moment after it has connected.
   let missing = incoming.filter(({ validator }) =>
-    nodes.some(({ peerId, attests }) => peerId === validator.peerId && attests === false),
+    nodes.some(({ peerId, attests }) => peerId === validator.peerId && attests !== true),
   )
   if (missing.length === 0 || !attestsAsQuorum(own, { nodes, kept: await keptLists(own, nodes) })) return
   const who = () =>
