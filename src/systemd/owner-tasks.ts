@@ -24,7 +24,7 @@ import { otherOwnerOf } from '../home/owner.ts'
 import { listeners, type RunTask as RunOwnTask, withTasks } from '../home/owner-process.ts'
 import { unappliedOptions } from '../home/running-settings.ts'
 import { readTextFile } from '../home/text.ts'
-import { exists } from '../storage/whole-file.ts'
+import { exists, replaceFileSync } from '../storage/whole-file.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
 /** A home, and the DISEQ_* variables that its node runs with. */
@@ -95,6 +95,14 @@ export const tasks = {
     mkdirSync(download, 0o700)
     beginRestore(home)
     return wasMarked
+  },
+
+  /** `diseq accounts` then edits the file that guards.yaml records, which is the service's. */
+  unsetAccountsFile(home: string): void {
+    const { config } = homePaths(home)
+    const document = parseDocument(readTextFile(config))
+    document.delete('accountsFile')
+    replaceFileSync(config, String(document))
   },
 
   /** Takes `accountsFile` out of a downloaded backup's config.yaml, so that a trial home cannot edit the live node's. */

@@ -210,10 +210,10 @@ async function restoreDownload(
   const edited =
     accountsFile &&
     (await withOwnerOf(home, (asOwner) => asOwner('accountsFileOf', { home, env: {} })).catch(() => ''))
-  if (accountsFile && edited && edited !== resolve(home, accountsFile))
-    note(
-      `Warning: the service reads ${accountsFile}, but "diseq accounts" would edit another file. Remove accountsFile from ${join(home, 'config.yaml')}.`,
-    )
+  if (accountsFile && edited && edited !== resolve(home, accountsFile)) {
+    await withOwnerOf(home, (asOwner) => asOwner('unsetAccountsFile', home))
+    note(`Removed accountsFile from ${homePaths(home).config}, because the service reads ${accountsFile}.`)
+  }
   return restored
 }
 

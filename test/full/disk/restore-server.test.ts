@@ -351,13 +351,19 @@ test('a home is refused from the download on, until its restore is complete', { 
   )
 })
 
-test("a restore warns if config.yaml names another accounts file than the service's", { skip }, async (t) => {
-  const { notes, restore } = aRepository(t)
-  const variables = { 'diseq.env': `DISEQ_ACCOUNTS_FILE=${join(tempDir(t), 'accounts.yaml')}\n` }
-  await restore(variables, undefined, (home) => write(homePaths(home).guards, 'accountsFile: former.yaml\n'))
-  assert.doesNotMatch(notes.join(), /would edit another file/)
-  await restore(variables, undefined, (home) => write(homePaths(home).config, 'accountsFile: former.yaml\n'))
-  assert.match(notes.join(), /would edit another file/)
+test("after a restore, commands edit the service's accounts file, whichever the home has named", {
+  skip,
+}, async (t) => {
+  const { restore } = aRepository(t)
+  const accountsFile = join(tempDir(t), 'accounts.yaml')
+  for (const name of ['guards', 'config'] as const) {
+    const { home } = await restore(
+      { 'diseq.env': `DISEQ_ACCOUNTS_FILE=${accountsFile}\n` },
+      undefined,
+      (each) => write(homePaths(each)[name], 'accountsFile: former.yaml\n'),
+    )
+    assert.equal(loadConfig({ home, env: {} }).accountsFile, accountsFile, name)
+  }
 })
 
 test('no part of the password in an invalid address is reported', { skip }, async () => {
