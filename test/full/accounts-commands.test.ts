@@ -28,7 +28,7 @@ const trust = '--genesis @genesis'
 const own = '--namespace acme/a'
 
 const whileRunning: readonly Row[] = [
-  ['accounts add acme --home $host > acme', /diseq_/],
+  ['accounts add acme --home $host --of self > acme', /diseq_/],
   ['accounts add admin --home $host --all-namespaces > admin', /diseq_/],
   ['accounts add bolt --home $host --peer $peer', /Added bolt/],
   ['accounts add gone --home $host', /diseq_/],
@@ -36,7 +36,7 @@ const whileRunning: readonly Row[] = [
   ['accounts set acme --home $host --bytes-per-day 2GB', /Changed/],
   ['accounts rotate acme --home $host > acme', /diseq_/],
   ['accounts rotate acme --home $host --finish', /Revoked 1 token/],
-  ['accounts list --home $host', /^acme +2,000,000,000 +acme\/\* +own +1 token$/m],
+  ['accounts list --home $host', /^acme +2,000,000,000 +acme\/\* +own +1 token, of self$/m],
   ['access deny $peer --home $host', /Denied/],
   ['access allow $peer --home $host', /Allowed/],
   ['access remove $peer --home $host', /is not on the allowlist/],
@@ -50,6 +50,7 @@ const whileRunning: readonly Row[] = [
   [`send ACME --namespace acme/signed --sign @sender.key ${trust} --wait signed`, /^\w{64} \d+ 0/],
   [`send ACME --namespace acme/bids --opens-at $soon ${trust} --wait 120`, /^\w{64} \d+ 0/],
   [`open ACME --namespace acme/bids --opens-at $soon ${trust} --from 1`, /120/],
+  [`import @senders ACME --namespace acme/rows ${trust}`, /1 row/],
   ['message ACME $id', /hello/],
   ['account ACME', /acme\/\*/],
   ['usage ACME', /acme\/a/],
