@@ -11,7 +11,7 @@ import {
   statSync,
 } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
-import { type Owner, restrictReads, tryAs } from '../storage/owner-reads.ts'
+import { type Owner, restrictBackupReads, restrictReads, tryAs } from '../storage/owner-reads.ts'
 import { exists } from '../storage/whole-file.ts'
 import { quietly } from '../util/quietly.ts'
 import { HomeError } from './home-error.ts'
@@ -38,7 +38,10 @@ export function ownerOf(home: string): Owner {
     ...[home, keys].map((path) => quietly(() => statSync(path))),
     nearestEntryOf(resolve(home)),
   ]
-  const { uid = 0, gid = 0 } = owners.find((each) => each !== undefined && each.uid !== 0) ?? {}
+  return userOf(owners.find((each) => each !== undefined && each.uid !== 0))
+}
+
+function userOf({ uid, gid }: Owner = { uid: 0, gid: 0 }): Owner {
   return users().find((user) => user.uid === uid) ?? { uid, gid }
 }
 
@@ -182,10 +185,21 @@ export function claimDirectory(path: string, user: Owner): void {
   if (mode & 0o1000 && uid !== user.uid) quietly(() => mkdirSync(top, top === resolve(path) ? 0o700 : 0o755))
 }
 
+/** Lets root read from a backup only what the user who owns its manifest could. That user can replace its files, and
+ *  chooses whom the manifest names. @returns the function that ends this. */
+export function restrictRootIn(backup: string, manifest: string): () => void {
+  const owner = userOf(quietly(() => lstatSync(`${backup}/${manifest}`)) ?? quietly(() => statSync(backup)))
+  if (process.geteuid?.() !== 0 || owner.uid === 0) return () => undefined
+  return restrictBackupReads({ owner, isRoots: (path) => !isWithin(path, backup) })
+}
+
+function isWithin(path: string, directory: string): boolean {
+  return `${resolve(path)}/`.startsWith(`${resolve(directory)}/`)
+}
+
 /** Lets root read only what the owner could, and the paths that root has chosen, with everything below them.
  *  @returns the function that ends this. */
 export function restrictRoot(owner: Owner, chosen: readonly string[]): () => void {
-  const isChosen = (path: string) =>
-    chosen.some((each) => `${resolve(path)}/`.startsWith(`${resolve(each)}/`))
+  const isChosen = (path: string) => chosen.some((each) => isWithin(path, each))
   return restrictReads({ owner, isRoots: (path) => isChosen(path) && !canExchange(path, owner) })
 }

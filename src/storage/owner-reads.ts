@@ -20,6 +20,8 @@ interface Restriction {
 const findOnly = 0o10000000
 
 let restriction: Restriction | undefined
+/** Applies in addition, to the files of a backup. */
+let backupRestriction: Restriction | undefined
 let hasDroppedRoot = false
 
 /** @returns the function that restores the previous restriction. */
@@ -29,6 +31,19 @@ export function restrictReads(next: Restriction): () => void {
   return () => {
     restriction = outer
   }
+}
+
+/** Like `restrictReads`, for a backup of any user. The restriction for the home stays in force. */
+export function restrictBackupReads(next: Restriction): () => void {
+  backupRestriction = next
+  return () => {
+    backupRestriction = undefined
+  }
+}
+
+/** The users whose rights limit root's at this path. */
+function ownersAt(path: string): Owner[] {
+  return [restriction, backupRestriction].flatMap((each) => (each?.isRoots(path) === false ? each.owner : []))
 }
 
 /** Whether this process is root, and has only the rights of a home's owner to this path. */
@@ -43,16 +58,17 @@ export function hasOwnersRights(path = ''): boolean {
 
 /** @throws the system error. */
 export function openToRead(path: string, flags = 0): number {
-  if (restriction === undefined || restriction.isRoots(path)) return openSync(path, flags)
-  const { owner } = restriction
+  const owners = ownersAt(path)
+  if (owners.length === 0) return openSync(path, flags)
   const canReopen = process.platform === 'linux' && statSync('/proc/self/fd', { throwIfNoEntry: false })
   const found = openSync(path, flags | (canReopen ? findOnly : constants.O_NONBLOCK))
   let isReturned = false
   try {
     // The descriptor is checked, because the path may lead elsewhere by now.
     const stats = fstatSync(found, { bigint: true })
-    const isShared = () => tryAs(owner, 'R_OK', path) === `${stats.dev} ${stats.ino}`
-    if (!(stats.isFile() || stats.isDirectory()) || !(Number(stats.uid) === owner.uid || isShared()))
+    const canRead = (owner: Owner) =>
+      Number(stats.uid) === owner.uid || tryAs(owner, 'R_OK', path) === `${stats.dev} ${stats.ino}`
+    if (!(stats.isFile() || stats.isDirectory()) || !owners.every(canRead))
       throw Object.assign(new Error(`EACCES: permission denied, open '${path}'`), {
         code: 'EACCES',
         syscall: 'open',
@@ -67,7 +83,7 @@ export function openToRead(path: string, flags = 0): number {
 
 /** Like `readFileSync`, within the restriction. */
 export function readAllowed(path: string): Buffer {
-  if (restriction === undefined) return readFileSync(path)
+  if ((restriction ?? backupRestriction) === undefined) return readFileSync(path)
   const descriptor = openToRead(path)
   try {
     return readFileSync(descriptor)

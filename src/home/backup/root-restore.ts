@@ -17,6 +17,7 @@ import {
   type Owner,
   otherOwnerOf,
   restrictRoot,
+  restrictRootIn,
 } from '../owner.ts'
 import { listeners, type RunTask, withTasks } from '../owner-process.ts'
 import { isThere, readFile } from '../text.ts'
@@ -61,7 +62,12 @@ export const tasks = {
 }
 
 /** Like `restore`, whoever runs it and whoever owns the home. */
-export async function restoreAnyHome(options: Options): Promise<Restored> {
+export function restoreAnyHome(options: Options): Promise<Restored> {
+  const release = restrictRootIn(options.directory, contentsName)
+  return restoreForOwner(options).finally(release)
+}
+
+async function restoreForOwner(options: Options): Promise<Restored> {
   const { directory, home, onProgress } = options
   const isRoot = process.geteuid?.() === 0 && exists(directory)
   const present = otherOwnerOf(home)

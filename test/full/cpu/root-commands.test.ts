@@ -568,3 +568,21 @@ test("root creates no home of its own in another user's directory", { skip }, as
   await succeeds('keys', '--home', home)
   assertAllBelongTo(uid, home)
 })
+
+test("root reads another user's backup with that user's rights, whoever its manifest names", {
+  skip,
+}, async (t) => {
+  for (const named of [0, uid + 1]) {
+    const { folder, home, ofRoot, plant } = aHome(t)
+    const [copy, hidden] = [join(folder, 'copy'), join(ofRoot, 'keys')]
+    execFileSync('chown', ['-R', `${named}:${named}`, home])
+    await succeeds('backup', copy, '--home', home)
+    execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
+    await succeeds('restore', copy, '--home', join(folder, 'intact'))
+    assertAllBelongTo(named, join(folder, 'intact'))
+    renameSync(join(copy, 'keys'), hidden)
+    execFileSync('chown', ['-R', `${named}:${named}`, hidden])
+    plant('../../copy/keys', hidden)
+    await refuses(/permission denied/, 'restore', copy, '--home', join(folder, 'new'))
+  }
+})
