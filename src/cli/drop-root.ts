@@ -14,6 +14,7 @@ import {
   type Owner,
   otherOwnerOf,
   requireReachable,
+  reserveHome,
   restrictRoot,
 } from '../home/owner.ts'
 import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
@@ -58,8 +59,9 @@ export function restrictRootFor(command: Command, { env, ownsProcess = false }: 
   const group = (command.parent?.parent ? command.parent : command).name()
   const home = homeOf(command, env)
   // The service's commands have their own child.
-  const owner = home === undefined || group === 'service' ? undefined : otherOwnerOf(home)
-  if (home === undefined || owner === undefined) return () => undefined
+  if (home === undefined || group === 'service') return () => undefined
+  const owner = otherOwnerOf(home)
+  if (owner === undefined) return reserveHome(home)
   if (worksOnHome(command)) requireReachable(home, owner)
   const inputs = [...pathsIn(command, fileNames.inputs), ...formsOf(env.DISEQ_PASSPHRASE_FILE)]
   const chosen = [...inputs, ...pathsIn(command, fileNames.others), ...formsOf(env.DISEQ_ACCOUNTS_FILE)]

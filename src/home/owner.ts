@@ -7,6 +7,7 @@ import {
   readFileSync,
   readlinkSync,
   realpathSync,
+  rmdirSync,
   type Stats,
   statSync,
 } from 'node:fs'
@@ -183,6 +184,20 @@ export function claimDirectory(path: string, user: Owner): void {
   if (top === undefined || canExchange(dirname(top), user)) return
   const { uid, mode } = statSync(dirname(top))
   if (mode & 0o1000 && uid !== user.uid) quietly(() => mkdirSync(top, top === resolve(path) ? 0o700 : 0o755))
+}
+
+/** Reserves a missing home of root's in a directory such as /tmp, where any user could create it while the command runs.
+ *  @returns the function that removes it again if it has stayed empty. @throws HomeError */
+export function reserveHome(home: string): () => void {
+  const path = resolve(home)
+  const uidOf = (each: string) => quietly(() => lstatSync(each).uid)
+  const isShared = (each: string) => quietly(() => statSync(dirname(each)).mode & 0o1002) === 0o1002
+  const top = [...parentsOf(path), path].find((each) => uidOf(each) !== 0 && isShared(each))
+  if (process.geteuid?.() !== 0 || top === undefined || uidOf(path) === 0) return () => undefined
+  quietly(() => mkdirSync(top, top === path ? 0o700 : 0o755))
+  if (uidOf(top) !== 0)
+    throw new HomeError('exists', `${top}: root cannot create it for itself; choose another home`)
+  return () => void quietly(() => rmdirSync(top))
 }
 
 /** Lets root read from a backup only what the user who owns its manifest could. That user can replace its files, and

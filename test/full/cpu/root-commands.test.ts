@@ -19,7 +19,7 @@ import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { canExchange, restrictRoot } from '../../../src/home/owner.ts'
+import { canExchange, reserveHome, restrictRoot } from '../../../src/home/owner.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { readFile } from '../../../src/home/text.ts'
 import { hashesIn } from '../../support/backups.ts'
@@ -585,4 +585,19 @@ test("root reads another user's backup with that user's rights, whoever its mani
     plant('../../copy/keys', hidden)
     await refuses(/permission denied/, 'restore', copy, '--home', join(folder, 'new'))
   }
+})
+
+test('no user can create a missing home in a directory such as /tmp while root uses it', {
+  skip,
+}, async (t) => {
+  const { folder } = aHome(t)
+  const home = join(folder, 'new')
+  chmodSync(folder, 0o1777)
+  const isCreatedByUser = () => spawnSync('mkdir', [home], { uid, gid: uid, cwd: '/' }).status === 0
+  const release = reserveHome(home)
+  assert.equal(isCreatedByUser(), false)
+  release()
+  await refuses(/new/, 'check', '--home', home)
+  assert.equal(isCreatedByUser(), true)
+  assert.throws(() => reserveHome(home), /choose another home/)
 })
