@@ -40,7 +40,7 @@ async function dedicate(
 export DISEQ_HOME=${home}
     useradd --system diseq
     mkdir -p ${home} /etc/diseq; tar -xf ${parcel} -C ${home}; rm ${parcel}; chown -R diseq: ${home}
-    echo 'SIGNER_FLAGS="--listen ${story.site.hosts.addressOf(name)}:7070 --node ${nodeKey}"' > /etc/diseq/signer.env
+    echo 'SIGNER_FLAGS="--attest --listen ${story.site.hosts.addressOf(name)}:7070 --node ${nodeKey}"' > /etc/diseq/signer.env
     cp "$(npm root -g)/diseq/config/systemd/diseq-signer.service" /etc/systemd/system/
     systemctl enable --now diseq-signer`)
   const address = await waitFor('the signer listens', () =>
