@@ -43,8 +43,8 @@ test("a validator signs again from the backup unit's restic snapshot, twice, and
       output += await runToSuccess(t, words, variables)
     }
   }
-  // The linked files are not read again.
-  assert.ok(Number(/Files:.* (\d+) unmodified/.exec(output)?.[1]) > 1, output)
+  // The linked table is not read again. All other files are copies, as are the settings.
+  assert.ok(Number(/Files:.* (\d+) unmodified/.exec(output)?.[1]) > 0, output)
   const keysAlone = join(folder, 'keys')
   await succeeds('backup', keysAlone, '--home', node.home)
   await runToSuccess(t, ['restic', 'restore', 'latest', '--target', join(folder, 'restored')], variables)
