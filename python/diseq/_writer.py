@@ -231,7 +231,10 @@ class Writer:
 
     async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
         if not link.is_at_tip and not (entries := list(takewhile(self._needs_no_verdict, entries))):
-            why = 'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat'
+            why = (
+                'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat; '
+                'give it a timestamp, or set repeats_are_retries'
+            )
             self._end(link, BusyError(f'{link.node.url} {why}', code='behind', node=link.node.url))
             return
         if not all(map(self._is_intact, entries)):

@@ -18,7 +18,8 @@ async function killAndResume(t: TestContext, firstProgram: string): Promise<void
   for (const program of [firstProgram, commandFile]) {
     node.program = program
     await node.start('--batch-max-delay-ms', '10000')
-    const client = new Client({ nodes: [node.url] })
+    // During a halt, a node of the last release cannot confirm that it would recognize a repeat.
+    const client = new Client({ nodes: [node.url], repeatsAreRetries: true })
     for (let count = 0; count < 20; count++)
       ids.push(...(await client.send([{ data: Buffer.from(`message ${ids.length}`) }])).map(({ id }) => id))
     await node.kill()
