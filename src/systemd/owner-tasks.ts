@@ -14,7 +14,7 @@ import {
 } from '../home/backup/contents.ts'
 import { digestOfHome } from '../home/backup/digest.ts'
 import { readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
-import { keptRemedy, requireNoLostFiles } from '../home/backup/lost-files.ts'
+import { keptRemedy, requireNoLostFiles, requireNoLostForks } from '../home/backup/lost-files.ts'
 import { requireSameNode, restore } from '../home/backup/restore.ts'
 import { beginRestore, endRestore } from '../home/backup/unfinished-restore.ts'
 import { accountsPathOf, loadConfig, loadSettings } from '../home/config.ts'
@@ -81,7 +81,8 @@ export const tasks = {
         writeFileSync(join(directory, name), bytes)
       }
       const replacement = { home: node.home, directory, settings: loadSettings(node) }
-      await requireNoLostFiles(copy, replacement).catch(({ message }: Error) => {
+      const compared = requireNoLostFiles(copy, replacement).then(() => requireNoLostForks(copy, replacement))
+      await compared.catch(({ message }: Error) => {
         const remedy = 'if the home is right, choose another repository with "diseq service install"'
         throw new ServiceError(message.replaceAll(directory, snapshot).replace(keptRemedy, remedy))
       })

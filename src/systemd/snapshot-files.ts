@@ -96,11 +96,11 @@ export async function lastKeyFiles(
   throw new ServiceError(`the keys cannot be compared with the last snapshot's: ${failures[0]}`)
 }
 
-/** The manifest, keys and config.yaml of a snapshot's backup, by name. A file counts only if the manifest has its hash, so
- *  the node's user gets none of root's through a symlink. @throws ServiceError */
+/** The manifest, keys, config.yaml and forks of a snapshot's backup, by name. A file counts only if the manifest has its hash,
+ *  so the node's user gets none of root's through a symlink. @throws ServiceError */
 function keyFilesOf(repository: Repository, snapshot: Snapshot): Promise<Map<string, Buffer>> {
   return inPrivateDirectory(async (download) => {
-    const names = [...keyNames, 'config.yaml']
+    const names = [...keyNames, 'config.yaml', 'forks.json']
     const { backup } = await downloadOutline(repository, snapshot, names, download)
     const [listed, hashes] = [contentsIn(backup)?.files, await hashFiles(backup)]
     const intact = names.filter((name) => name in hashes && hashes[name] === listed?.[name])

@@ -38,7 +38,7 @@ import {
   settingNames,
 } from './contents.ts'
 import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
-import { keptRemedy, requireNoLostFiles, requireValidatorKeys } from './lost-files.ts'
+import { keptRemedy, requireNoLostFiles, requireNoLostForks, requireValidatorKeys } from './lost-files.ts'
 import { writePublicFiles } from './public-files.ts'
 import { refuseHalfRestored } from './unfinished-restore.ts'
 
@@ -78,6 +78,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
     await requireIntactRecords(home, genesis)
+    await requireNoLostForks(draft, options)
     requireNoLostLists(draft, options, genesis)
     const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
     // Before the database, so that it names no block that the copy lacks.

@@ -1,11 +1,13 @@
-// Keeps a new backup from replacing the only copy of a key, or of the lists. It compares the draft with the earlier backup
+// Keeps a new backup from replacing the only copy of a key, the lists or a fork. It compares the draft with the earlier backup
 // and with the validator set, because the home may change meanwhile.
 import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { type Fork, ForkFile } from '../../storage/index.ts'
 import type { Validator } from '../../types/index.ts'
 import type { Settings } from '../config.ts'
 import { isEncrypted } from '../encrypted-key.ts'
 import { HomeError } from '../home-error.ts'
+import { homePaths } from '../home-paths.ts'
 import { publicKeyOfText } from '../key-identity.ts'
 import { peerIdOfHome, publicVotingKeysOf } from '../keys.ts'
 import { quietly } from '../../util/quietly.ts'
@@ -126,4 +128,19 @@ function isSocketIn(home: string, signer: SignerAddress): boolean {
   const own = statSync(home)
   const other = 'path' in signer ? quietly(() => statSync(dirname(signer.path))) : undefined
   return other?.dev === own.dev && other.ino === own.ino
+}
+
+/** A node never discards a fork or the operator's choice, and without them it could follow the other branch. @throws HomeError */
+export async function requireNoLostForks(draft: string, { home, directory }: Replacement): Promise<void> {
+  const forksIn = (each: string) => new ForkFile(homePaths(each).forks).load()
+  const drafted = await forksIn(draft)
+  // A damaged copy is worth nothing.
+  const saved = await forksIn(directory).catch(() => [])
+  const isDrafted = ({ height, followed }: Fork) =>
+    drafted.some((each) => each.height === height && (followed === undefined || each.followed !== undefined))
+  if (saved.every(isDrafted)) return
+  throw new HomeError(
+    'missing',
+    `${homePaths(home).forks}: it lacks forks or their resolutions that the backup in ${directory} has; stop the node and copy that file back`,
+  )
 }

@@ -20,9 +20,10 @@ import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { nextKeysHome, requireWholeKeySet } from '../../../src/home/key-rotation.ts'
 import { peerIdOfHome, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
-import { attestersText } from '../../../src/storage/index.ts'
+import { attestersText, ForkFile } from '../../../src/storage/index.ts'
 import { hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
+import { forkAt } from '../../support/forks.ts'
 import { tempDir } from '../../support/scope.ts'
 import { makeGenesisVectors } from '../../support/vectors/genesis-vectors.ts'
 
@@ -205,6 +206,26 @@ test('a damaged record of forks or attesters replaces no backup', async (t) => {
     await isRefused(/(forks|attesters).json.* corrupted/)
     rmSync(path)
   }
+  await save()
+})
+
+test('a home that has lost a fork or its resolution replaces no backup that has them', async (t) => {
+  const { paths, save, isRefused } = aHome(t)
+  const file = new ForkFile(paths.forks)
+  const resolved = { ...forkAt(7), followed: forkAt(7).finalizations[0].blockId }
+  await file.save([forkAt(7)])
+  await save()
+  await file.save([resolved])
+  await save()
+  for (const lose of [
+    () => rmSync(paths.forks),
+    () => file.save([forkAt(7)]),
+    () => file.save([forkAt(9)]),
+  ]) {
+    await lose()
+    await isRefused(/forks.json: it lacks forks/)
+  }
+  await file.save([resolved, forkAt(9)])
   await save()
 })
 

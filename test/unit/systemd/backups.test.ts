@@ -30,9 +30,11 @@ import { Repository, repositoryIdOf } from '../../../src/systemd/restic.ts'
 import { runScheduledBackup } from '../../../src/systemd/scheduled-backup.ts'
 import { chooseSnapshot, snapshotToRestore } from '../../../src/systemd/snapshots.ts'
 import { systemOf } from '../../../src/systemd/system.ts'
+import { ForkFile } from '../../../src/storage/index.ts'
 import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { FakeRestic } from '../../support/fake-restic.ts'
+import { forkAt } from '../../support/forks.ts'
 import { tempDir } from '../../support/scope.ts'
 
 describe('the snapshot to restore', () => {
@@ -523,6 +525,14 @@ describe('the backup job', () => {
     assert.equal(restic.snapshots.length, 2)
     writeFileSync(config, '{}\n')
     await run()
+  })
+
+  it("compares the forks with the last snapshot's, although the local copy is gone", async (t) => {
+    const { home, copy, run } = await aJob(t)
+    await new ForkFile(homePaths(home).forks).save([forkAt(7)])
+    await run()
+    for (const path of [homePaths(home).forks, copy]) rmSync(path, { recursive: true })
+    await assert.rejects(run(), /forks.json: it lacks forks .* in snapshot \w+ has/)
   })
 
   it('is started by the timer after each change, and after a failure only once in a while', async (t) => {
