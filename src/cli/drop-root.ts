@@ -17,6 +17,7 @@ import {
   reserveHome,
   restrictRoot,
 } from '../home/owner.ts'
+import { requireRootsPath } from '../home/root-paths.ts'
 import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
 import { become, isRestricted } from '../storage/owner-reads.ts'
 import { behindLinks } from '../storage/whole-file.ts'
@@ -91,6 +92,14 @@ export async function prepareOutput(directory: string): Promise<void> {
   else pending.chosen.push(directory)
 }
 
+/** Like `prepareOutput`, for a directory in which a command also deletes. @throws HomeError if a third user could redirect it. */
+export async function prepareBackup(directory: string): Promise<void> {
+  await prepareOutput(directory)
+  if (process.geteuid?.() !== 0) return
+  claimDirectory(directory)
+  requireRootsPath(directory, { remedy: "choose a directory of root's or of the home's owner" })
+}
+
 /** Call before editing an accounts file. Becomes the home's owner unless the file is root's to edit.
  *  @returns the path to use. */
 export async function prepareAccountsEdit(path: string): Promise<string> {
@@ -133,6 +142,7 @@ function formsOf(value: unknown): string[] {
 
 function homeOf(command: Command, env: Terminal['env']): string | undefined {
   if (command.name() === 'move') return command.processedArgs[0]
+  if (makesHomes(command)) return command.getOptionValue('output')
   const usesHome = hasDefaultNode(command) || command.options.some(({ long }) => long === '--home')
   return (
     command.getOptionValue('home') ?? (usesHome ? quietly(() => folder(env.DISEQ_HOME ?? '')) : undefined)
@@ -140,6 +150,11 @@ function homeOf(command: Command, env: Terminal['env']): string | undefined {
 }
 
 /** A command whose `--home` is DISEQ_HOME works on the home. The others only find their node and its token there. */
-function worksOnHome({ options }: Command): boolean {
-  return options.some(({ envVar }) => envVar === 'DISEQ_HOME')
+function worksOnHome(command: Command): boolean {
+  return makesHomes(command) || command.options.some(({ envVar }) => envVar === 'DISEQ_HOME')
+}
+
+/** A test network's directory counts as a home, so that its homes belong to the user in whose directory they are. */
+function makesHomes(command: Command): boolean {
+  return ['testnet', 'devnet'].includes(command.name()) && command.getOptionValue('temporary') !== true
 }

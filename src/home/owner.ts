@@ -17,11 +17,9 @@ import { exists } from '../storage/whole-file.ts'
 import { quietly } from '../util/quietly.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
+import { isShared, linksMax, requireRootsPath } from './root-paths.ts'
 
 export type { Owner }
-
-/** As in Linux. */
-const linksMax = 40
 
 function users(): Owner[] {
   const lines = exists('/etc/passwd') ? readFileSync('/etc/passwd', 'utf8').split('\n') : []
@@ -57,30 +55,21 @@ function nearestEntryOf(path: string): Stats | undefined {
 }
 
 /** The home's owner, if this process is root and the owner is not. Nobody else can run a node in a directory that only root
- *  can write to, even if its keys are mounted from another user's. @throws HomeError if the owner is unknown. */
+ *  can write to, even if its keys are mounted from another user's. @throws HomeError if others can change a home of root's. */
 export function otherOwnerOf(home: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const owner = ownerOf(home)
-  if (owner.uid !== 0) return canExchange(`${home}/${newEntry}`, owner) ? owner : undefined
-  requireRootsAlone(home)
-  return undefined
-}
-
-/** A user who may write to a directory of root's can hide the keys that show whose home it is, but cannot forge a key that
- *  only root can read. @throws HomeError */
-function requireRootsAlone(home: string): void {
+  if (owner.uid !== 0 && canExchange(`${home}/${newEntry}`, owner)) return owner
+  // Even below a closed directory, because a container may have mounted it.
   const stats = quietly(() => statSync(home))
-  if (stats?.isDirectory() !== true || !(stats.mode & 0o022)) return
-  const { keys, nodeSeed, votingSeed } = homePaths(home)
-  const isRootsKey = (path: string) => {
-    const key = quietly(() => lstatSync(path))
-    return key?.uid === 0 && !(key.mode & 0o077)
-  }
-  if (quietly(() => lstatSync(keys).uid) === 0 && [nodeSeed, votingSeed].some(isRootsKey)) return
-  throw new HomeError(
-    'wrong-config',
-    `${home}: it belongs to root, but other users can write to it; give it to the node's user with "chown", or if root runs the node, run "chmod go-w" on it`,
-  )
+  if (owner.uid === 0 && stats !== undefined && isShared(stats))
+    throw new HomeError(
+      'wrong-config',
+      `${home}: it belongs to root, but other users can write to it; give it to the node's user with "chown", or if root runs the node, run "chmod go-w" on it`,
+    )
+  const remedy = `give the home to the node's user with "chown -R", or move it to a directory of root's`
+  requireRootsPath(home, { remedy, isReserved: true })
+  return undefined
 }
 
 /** To whom root gives a restored home: its present owner, or if that is root, its former one, who must be able to reach it.
@@ -178,8 +167,11 @@ export function isSharedAccountsFile(path: string, user: Owner): boolean {
   return isSharedAccountsName(path) && !canExchange(path, user)
 }
 
+/** Stands for any user who owns nothing on a path. */
+const nobody = { uid: 65_534, gid: 65_534 }
+
 /** Creates the top of a missing directory in one such as /tmp, so that no other user can take its name. */
-export function claimDirectory(path: string, user: Owner): void {
+export function claimDirectory(path: string, user: Owner = nobody): void {
   const top = [...parentsOf(resolve(path)), resolve(path)].find((each) => !quietly(() => lstatSync(each)))
   if (top === undefined || canExchange(dirname(top), user)) return
   const { uid, mode } = statSync(dirname(top))
@@ -191,8 +183,8 @@ export function claimDirectory(path: string, user: Owner): void {
 export function reserveHome(home: string): () => void {
   const path = resolve(home)
   const uidOf = (each: string) => quietly(() => lstatSync(each).uid)
-  const isShared = (each: string) => quietly(() => statSync(dirname(each)).mode & 0o1002) === 0o1002
-  const top = [...parentsOf(path), path].find((each) => uidOf(each) !== 0 && isShared(each))
+  const isInShared = (each: string) => quietly(() => statSync(dirname(each)).mode & 0o1002) === 0o1002
+  const top = [...parentsOf(path), path].find((each) => uidOf(each) !== 0 && isInShared(each))
   if (process.geteuid?.() !== 0 || top === undefined || uidOf(path) === 0) return () => undefined
   quietly(() => mkdirSync(top, top === path ? 0o700 : 0o755))
   if (uidOf(top) !== 0)
@@ -201,10 +193,14 @@ export function reserveHome(home: string): () => void {
 }
 
 /** Lets root read from a backup only what the user who owns its manifest could. That user can replace its files, and
- *  chooses whom the manifest names. @returns the function that ends this. */
+ *  chooses whom the manifest names. @returns the function that ends this.
+ *  @throws HomeError if yet another user could replace the backup. */
 export function restrictRootIn(backup: string, manifest: string): () => void {
-  const owner = userOf(quietly(() => lstatSync(`${backup}/${manifest}`)) ?? quietly(() => statSync(backup)))
-  if (process.geteuid?.() !== 0 || owner.uid === 0) return () => undefined
+  if (process.geteuid?.() !== 0) return () => undefined
+  const owner = userOf(quietly(() => lstatSync(`${backup}/${manifest}`)) ?? statSync(backup))
+  const remedy = `move the backup to a directory of root's, or give it to its directory's owner with "chown -R"`
+  requireRootsPath(backup, { remedy, limitedTo: owner.uid })
+  if (owner.uid === 0) return () => undefined
   return restrictBackupReads({ owner, isRoots: (path) => !isWithin(path, backup) })
 }
 

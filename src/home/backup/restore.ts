@@ -78,7 +78,6 @@ export type Options = Omit<Restoring, 'contents' | 'genesis' | 'owner'>
 /** Root may call it only for a home and a backup in which no other user can interfere (root-restore.ts).
  *  @throws HomeError, StorageError or the system error. */
 export async function restore(options: Options): Promise<Restored> {
-  if (!exists(options.directory)) throw new HomeError('missing', `${options.directory}: no such directory`)
   const restored = await restoreFrom(options)
   // It may be root's, and the home is complete either way.
   quietly(() => removeDownload(options))

@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path'
 import { removeTree } from '../../storage/index.ts'
 import { openToRead } from '../../storage/owner-reads.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
+import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import {
   canExchange,
@@ -62,14 +63,15 @@ export const tasks = {
 }
 
 /** Like `restore`, whoever runs it and whoever owns the home. */
-export function restoreAnyHome(options: Options): Promise<Restored> {
+export async function restoreAnyHome(options: Options): Promise<Restored> {
+  if (!exists(options.directory)) throw new HomeError('missing', `${options.directory}: no such directory`)
   const release = restrictRootIn(options.directory, contentsName)
   return restoreForOwner(options).finally(release)
 }
 
 async function restoreForOwner(options: Options): Promise<Restored> {
   const { directory, home, onProgress } = options
-  const isRoot = process.geteuid?.() === 0 && exists(directory)
+  const isRoot = process.geteuid?.() === 0
   const present = otherOwnerOf(home)
   const owner = present ?? (isRoot ? nextOwnerOf(home, formerOwnerIn(directory)) : undefined)
   if (owner === undefined || !isRoot) return restore(options)

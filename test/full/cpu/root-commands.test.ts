@@ -223,8 +223,8 @@ test("a restore follows no symlink of the owner, in the home or in that user's b
   assert.deepEqual([readdirSync(ofRoot), statSync(ofRoot).uid], [['secret'], 0])
 
   plant('copy', copy)
-  await refuses(/permission denied/, 'restore', join(home, 'copy'), '--home', home)
-  await refuses(/permission denied/, 'restore', join(home, 'copy'), '--home', join(folder, 'new'))
+  for (const target of [home, join(folder, 'new')])
+    await refuses(/could redirect root/, 'restore', join(home, 'copy'), '--home', target)
 })
 
 test("a backup in a directory of the home's owner is made and restored as that user", { skip }, async (t) => {
@@ -531,8 +531,9 @@ test("the owner cannot pass a home off as root's by hiding its keys", { skip }, 
   mkdirSync(join(home, 'keys'))
   writeFileSync(join(home, 'keys/node.seed'), readFileSync(join(home, 'hidden/node.seed')), { mode: 0o640 })
   await isRefused()
-  // No other user can run this node.
   chmodSync(join(home, 'keys/node.seed'), 0o600)
+  await isRefused()
+  chmodSync(home, 0o750)
   await succeeds('keys', '--home', home)
 })
 
@@ -600,4 +601,43 @@ test('no user can create a missing home in a directory such as /tmp while root u
   await refuses(/new/, 'check', '--home', home)
   assert.equal(isCreatedByUser(), true)
   assert.throws(() => reserveHome(home), /choose another home/)
+})
+
+test("root refuses its own home or backup in another user's directory", { skip }, async (t) => {
+  const { folder, home, ofRoot } = aHome(t)
+  const other = join(folder, 'other')
+  const [own, copy] = [join(other, 'home'), join(other, 'copy')]
+  mkdirSync(other)
+  renameSync(join(folder, 'net/node1'), own)
+  await succeeds('backup', copy, '--home', own)
+  symlinkSync(own, join(ofRoot, 'link'))
+  const commands = [
+    ['keys', '--home', own],
+    ['keys', '--home', join(ofRoot, 'link')],
+    ['restore', copy, '--home', join(folder, 'new')],
+    ['backup', copy, '--home', home],
+  ]
+  lchownSync(other, uid + 1, uid + 1)
+  for (const args of commands) await refuses(/the user 901 owns \S+other, and could redirect root/, ...args)
+  // That user could also borrow the rights of the backup's owner.
+  execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
+  await refuses(/the user 901 owns/, 'restore', copy, '--home', join(folder, 'new'))
+  execFileSync('chown', ['-R', '0:0', other])
+  chmodSync(other, 0o775)
+  for (const args of commands) await refuses(/other users can write to \S+other;/, ...args)
+  assert.equal(existsSync(join(folder, 'new')), false)
+
+  chmodSync(other, 0o1777)
+  for (const args of commands.slice(0, 3)) await succeeds(...args)
+  // Its owner cannot reach this directory.
+  lchownSync(other, uid + 1, uid + 1)
+  chmodSync(folder, 0o700)
+  await succeeds('keys', '--home', own)
+})
+
+test("a test network that root creates in another user's directory is that user's", { skip }, async (t) => {
+  const { home } = aHome(t)
+  await succeeds('testnet', '--output', join(home, 'net'), '--validators', '1')
+  assertAllBelongTo(uid, home)
+  await succeeds('keys', '--home', join(home, 'net/node0'))
 })
