@@ -97,8 +97,8 @@ class Reading:
         """The one that reads, for the blocking client."""
 
     def items_after(self, count: int) -> list[Item] | None:
-        """The item after the first `count`, or none at the end; None if it needs `next_page`. The calling thread checks
-        the item's signature."""
+        """The item after the first `count`, or none at the end; None if it needs `next_page`. The call may check
+        the signatures of several items."""
         if self._consumer is None:
             return None
         if self._is_stopped():

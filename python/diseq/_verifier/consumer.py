@@ -16,7 +16,7 @@ from .node import Node, Page, may_jump
 from .pacing import Attempt, Paging
 from .private_loop import PrivateLoop
 from .refusals import Refused, demand, naming
-from .senders import judge_sender, listed_verdict
+from .senders import judge_senders, listed_verdict
 from .strict_json import namespace_of
 from .subjects import subject_of
 from .tasks import sleep
@@ -304,12 +304,13 @@ def items_of(page, cursor, senders):
     """The items of a page that follow the cursor. The page may begin earlier."""
     trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
     height, time = cursor['checkpoint']['height'], cursor['checkpoint']['time']
+    verdicts = judge_senders(trust, ((block.height, each) for block in page.blocks for each in block.messages if (block.height, each.index) >= unread))
     for height, time, messages, header, closing in page.blocks:
         checkpoint = trust.checkpoint_at(header) if header else cursor['checkpoint']
-        for index, encoded, message in messages:
+        for index, _, message in messages:
             if (height, index) < unread:
                 continue
-            unlisted = judge_sender(trust, None, encoded, height)
+            unlisted = next(verdicts)
             verdict = listed_verdict(unlisted, senders, height)
             item = {'number': cursor['number'], 'height': height, 'index': index}
             if 'reason' in verdict and senders is not None:

@@ -52,15 +52,21 @@ def point_decode(data):
 
 
 BASE = point_decode((4 * pow(5, P - 2, P) % P).to_bytes(32, 'little'))
+ORDER_8_Y = 0x05FC536D880238B13933C6D305ACDFD5F098EFF289F4C345B027B2C28F95E826
+# The eight points of small order have these five values of y.
+SMALL_ORDER_YS = {0, 1, P - 1, ORDER_8_Y, P - ORDER_8_Y}
+
+
+def is_weak_key(key):
+    """Whether a key has small order or a non-canonical encoding. Decoding it would cost several signature checks."""
+    y = int.from_bytes(key, 'little') & ((1 << 255) - 1)
+    return y >= P or y in SMALL_ORDER_YS
 
 
 @lru_cache(maxsize=4096)
 def key_point(key):
     """The point of a key that can verify anything, or None."""
-    point = point_decode(key)
-    if point is None or point_encode(point_mul(8, point)) == point_encode((0, 1, 1, 0)):
-        return None
-    return point
+    return None if is_weak_key(key) else point_decode(key)
 
 
 @lru_cache(maxsize=None)
@@ -87,8 +93,8 @@ def native_verifier():
 def signature_holds(key, message, signature):
     r, s = signature[:32], int.from_bytes(signature[32:], 'little')
     if native_verifier():
-        # OpenSSL checks the same equation, but also accepts keys of small order and with a non-canonical encoding.
-        return s < L and native_verifier()(key, message, signature) and key_point(key) is not None
+        # OpenSSL checks the same equation, but also accepts weak keys.
+        return s < L and not is_weak_key(key) and native_verifier()(key, message, signature)
     point = key_point(key)
     if point is None or s >= L or point_decode(r) is None:
         return False

@@ -11,18 +11,22 @@ import unicodedata
 from collections import namedtuple
 from collections.abc import Callable
 from functools import lru_cache
+from itertools import batched
 
-from .ed25519 import key_point, signature_holds
+from .cores import map_on_cores
+from .ed25519 import key_point, native_verifier, signature_holds
 from .encodings import H, decode_message, text_bytes
 from .files import read_file
 from .refusals import Refused, demand, naming
 
+SIGNED_TAG = text_bytes('diseq/1/signed')
+
 
 def verify_sender(trust, encoded, height):
     """Sender and content of an encoded message in the block of this height."""
-    message, tag = decode_message(encoded, trust.message_bytes), text_bytes('diseq/1/signed')
+    message = decode_message(encoded, trust.message_bytes)
     data = message['data']
-    demand(len(data) >= 111 and data.startswith(tag), 'not-signed')
+    demand(len(data) >= 111 and data.startswith(SIGNED_TAG), 'not-signed')
     sender, signature, content = data[15:47], data[47:111], data[111:]
     demand(0 <= message.get('expiresAt', -1) - height < 8192, 'bad-expiry')
     unsigned = encoded[: -len(data) - 4] + struct.pack('>I', len(content)) + content
@@ -126,6 +130,23 @@ def judge_sender(trust, senders, encoded, height):
     except Refused as refusal:
         return {'reason': refusal.args[0]}
     return listed_verdict(verdict, senders, height)
+
+
+# A step takes about 10 ms on two cores. Starting a thread costs about as much as a signature check.
+STEP_MESSAGES, SHARED_SIGNATURES_MIN = 128, 16
+
+
+def judge_senders(trust, messages):
+    """Yields what `judge_sender` says without a list, for each pair of a block's height and an entry of that block."""
+
+    def judge(message):
+        height, entry = message
+        return judge_sender(trust, None, entry.encoded, height)
+
+    for step in batched(messages, STEP_MESSAGES):
+        signed = sum(entry.message['data'].startswith(SIGNED_TAG) for _, entry in step)
+        # Only the native check releases the GIL.
+        yield from (map_on_cores if signed >= SHARED_SIGNATURES_MIN and native_verifier() else map)(judge, step)
 
 
 def listed_verdict(verdict: dict, senders, height: int) -> dict:
