@@ -12,7 +12,7 @@ import { belowTail, headerNotFound, noSampling, RpcError, rpcCodes, syncing, wro
 import { headerJson, idOf, timeOf } from './headers.ts'
 import { namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, hashOf, heightOf, listOf } from './params.ts'
-import type { BlobPorts } from './ports.ts'
+import type { BlobPorts, CallStore } from './ports.ts'
 import { BlobSubmissions } from './submitting.ts'
 import { isSubscription, Subscriptions } from './subscriptions.ts'
 
@@ -35,10 +35,10 @@ export class Methods implements CallHandler {
   readonly #methods: ReadonlyMap<string, Method>
   readonly #subscriptions: Subscriptions
 
-  constructor(ports: BlobPorts, writeBudget?: WriteBudget) {
+  constructor(ports: BlobPorts, writeBudget?: WriteBudget, calls?: CallStore) {
     this.#ports = ports
     this.#chain = new BlobChain(ports)
-    this.#submissions = new BlobSubmissions(ports, writeBudget)
+    this.#submissions = new BlobSubmissions(ports, writeBudget, calls)
     this.#methods = new Map(Object.entries(this.#table()))
     this.#subscriptions = new Subscriptions({
       tipHeight: () => ports.tipHeight(),

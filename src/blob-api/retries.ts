@@ -5,6 +5,7 @@ import type { Height } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
 import { bytesForPiece } from './cut-blobs.ts'
 import { isFinal, RpcError, timedOut } from './errors.ts'
+import type { CallStore, OpenCall } from './ports.ts'
 
 export const nonceRange = 2 ** 32
 
@@ -22,8 +23,11 @@ interface Submit {
   readonly nextHeight: Height
 }
 
+/** @param persist call it before the chain can get the blobs. */
+type Send<T> = (attempt: Attempt, persist: () => Promise<void>) => Promise<T>
+
 /** A node has at most this many calls in progress. */
-const callsMax = 25_000
+export const callsMax = 25_000
 const equalCallsMax = 100
 
 export class Retries {
@@ -32,25 +36,44 @@ export class Retries {
   /** Their sizes, so that other calls need not be hashed. */
   readonly #sizes = new BoundedMap<number, true>(callsMax)
   #nextNonce = randomInt(nonceRange)
+  readonly #store: CallStore | undefined
 
-  /** Runs `submit` with the nonce of an equal call that timed out, or else with a new one. */
-  async run<T>({ address, blobs, nextHeight }: Submit, submit: (attempt: Attempt) => Promise<T>): Promise<T> {
+  /** Without a store, a call after a restart is a new one. */
+  constructor(store?: CallStore) {
+    this.#store = store
+    for (const call of store?.calls ?? []) this.#remember(call)
+  }
+
+  /** Runs `send` with the nonce of an equal call that timed out, or else with a new one. */
+  async run<T>({ address, blobs, nextHeight }: Submit, send: Send<T>): Promise<T> {
     const texts = blobs.flatMap(textsOf)
     const size = texts.reduce((sum, { length }) => sum + length, 0)
     const earlier = this.#sizes.has(size) ? this.#inDoubt.get(digestOf(address, texts))?.shift() : undefined
-    const attempt = earlier ?? { nonce: this.#takeNonce(blobs.length + Math.ceil(size / bytesForPiece)) }
+    const attempt: Attempt = earlier ?? {
+      nonce: this.#takeNonce(blobs.length + Math.ceil(size / bytesForPiece)),
+    }
+    const { nonce, since = nextHeight } = attempt
+    const openCall = () => ({ digest: digestOf(address, texts), size, nonce, since })
     try {
-      return await submit(attempt)
+      const result = await send(attempt, async () => this.#store?.add(openCall()))
+      this.#store?.remove(nonce)
+      return result
     } catch (error) {
       const isRefusal = error instanceof RpcError && error.message !== timedOut
-      if (isFinal(error) || (isRefusal && earlier === undefined)) throw error
-      const digest = digestOf(address, texts)
-      const equal = [...(this.#inDoubt.get(digest) ?? []), { since: nextHeight, ...attempt }]
-      this.#inDoubt.set(digest, equal.slice(-equalCallsMax))
-      this.#sizes.set(size, true)
+      if (isFinal(error) || (isRefusal && earlier === undefined)) {
+        this.#store?.remove(nonce)
+        throw error
+      }
+      this.#remember(openCall())
       // The refusal of a retry leaves the first attempt in doubt.
       throw isRefusal ? new RpcError(timedOut) : error
     }
+  }
+
+  #remember({ digest, size, nonce, since }: OpenCall): void {
+    const equal = [...(this.#inDoubt.get(digest) ?? []), { nonce, since }]
+    this.#inDoubt.set(digest, equal.slice(-equalCallsMax))
+    this.#sizes.set(size, true)
   }
 
   #takeNonce(timestampCount: number): number {

@@ -1,6 +1,7 @@
 // `blob.Submit`: submits a call's blobs as an atomic group of messages, so that they land in one block, and returns
 // its height. Each message gets a unique timestamp, so identical blobs are not deduplicated (retries.ts).
 import { setTimeout as pause } from 'node:timers/promises'
+import { aborted } from 'node:util'
 import type { Admission } from '../accounts/index.ts'
 import { afterOtherWork } from '../api/budget/long-work.ts'
 import { WriteBudget, windowBytes } from '../api/budget/write-budget.ts'
@@ -19,7 +20,7 @@ import { finalFailure, isFinal, noBlobs, overSizeLimit, RpcError, timedOut, wron
 import { pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import { messageNamespaceOf, namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, listOf } from './params.ts'
-import type { BlobPorts } from './ports.ts'
+import type { BlobPorts, CallStore } from './ports.ts'
 import { type Attempt, attemptOf, nonceRange, Retries } from './retries.ts'
 import type { Turn, Turns } from './turns.ts'
 
@@ -49,6 +50,11 @@ interface Group {
 
 type Client = Submitter & { readonly signal: AbortSignal; readonly turns?: Turns }
 
+interface Persisting {
+  /** Undefined for a call of the proxy, which recognizes its retries itself. */
+  readonly persist: (() => Promise<void>) | undefined
+}
+
 interface Wait extends Submitter {
   readonly nonce: number
   readonly end: AbortSignal
@@ -62,9 +68,10 @@ export class BlobSubmissions {
   readonly #waiters: FinalityWaiters
   readonly #admissions = new BlobAdmissions()
   readonly #queue: WriteQueue
-  readonly #retries = new Retries()
+  readonly #retries: Retries
 
-  constructor(ports: BlobPorts, budget: WriteBudget = new WriteBudget()) {
+  constructor(ports: BlobPorts, budget: WriteBudget = new WriteBudget(), calls?: CallStore) {
+    this.#retries = new Retries(calls)
     this.#queue = new WriteQueue(budget, 'blob')
     this.#ports = ports
     this.#waiters = new FinalityWaiters(ports, maxWaitedMessages)
@@ -88,7 +95,8 @@ export class BlobSubmissions {
     if (items.length > maxBatchMessages)
       throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
-    const submit = (attempt: Attempt) => this.#attempt(wholes, { ...client, ...attempt }, options)
+    const submit = (attempt: Attempt, persist?: () => Promise<void>) =>
+      this.#attempt(wholes, { ...client, ...attempt, persist }, options)
     const given = attemptOf(options)
     if (given !== undefined) return submit(given)
     const nextHeight = this.#ports.tipHeight() + 1
@@ -97,7 +105,7 @@ export class BlobSubmissions {
 
   async #attempt(
     wholes: readonly Claimed[],
-    { address, caller, signal, turns, nonce, since }: Client & Attempt,
+    { address, caller, signal, turns, nonce, since, persist }: Client & Attempt & Persisting,
     options: unknown,
   ): Promise<number> {
     const end = AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)])
@@ -117,6 +125,8 @@ export class BlobSubmissions {
       await this.#checkCommitments(wholes)
       const wait = { address, caller, admission, nonce, since, end, onInDoubt }
       const group = await this.#sendPieces(cuts, wait)
+      // A stalled disk must not keep the call beyond its timeout.
+      if (persist !== undefined && !end.aborted) await Promise.race([persist(), aborted(end, group)])
       // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
       return await this.#sendGroup(group, { ...wait, turn })

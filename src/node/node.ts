@@ -127,6 +127,7 @@ class Node implements RunningNode {
       },
       budgets,
       log,
+      blobCallsPath: home.paths.blobCalls,
       servers,
       accounts: chain.accounts,
       maxConnections: () =>

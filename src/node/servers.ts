@@ -17,6 +17,7 @@ import { loadSodium } from '../crypto/native/index.ts'
 import type { HostPort } from '../home/option-types.ts'
 import type { NodeConfig } from '../home/options.ts'
 import type { Log } from '../replica/ports.ts'
+import { BlobCallFile } from './blob-call-file.ts'
 import { budgetShare } from './memory-limit.ts'
 import { pageFolder, softwareVersion } from './version.ts'
 
@@ -32,6 +33,7 @@ interface ServerOptions {
   readonly accounts: Accounts
   readonly budgets: Budgets
   readonly log: Log
+  readonly blobCallsPath: string
   /** Each API server is appended here when created. */
   readonly servers: ApiServer[]
   /** Connection limit for all servers combined. */
@@ -89,7 +91,12 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   const internalHttpAddress =
     internalHttp === undefined ? undefined : await serve(internalHttp, 'internal', 'small')
   if (blobApi === undefined) return { httpAddress, internalHttpAddress, blobApiAddress: undefined }
-  const blobs = new BlobServer(new Methods(ports, options.budgets.writeBudget), {
+  const calls = await BlobCallFile.open(options.blobCallsPath, log)
+  await startPart(
+    async () => undefined,
+    () => calls.flush(),
+  )
+  const blobs = new BlobServer(new Methods(ports, options.budgets.writeBudget, calls), {
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     budgetShare: budgetShare(),
     corsOrigins,

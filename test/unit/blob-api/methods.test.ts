@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { BlobChain } from '../../../src/blob-api/chain.ts'
 import { commitmentOf } from '../../../src/blob-api/commitment.ts'
@@ -7,18 +9,20 @@ import { timedOut } from '../../../src/blob-api/errors.ts'
 import { listOfPieces } from '../../../src/blob-api/large-blobs.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
 import { messageNamespaceOf } from '../../../src/blob-api/namespace.ts'
+import type { CallStore } from '../../../src/blob-api/ports.ts'
 import { requestOf } from '../../../src/blob-api/rpc.ts'
 import { Turns } from '../../../src/blob-api/turns.ts'
+import { BlobCallFile } from '../../../src/node/blob-call-file.ts'
 import { unpaced } from '../../../src/util/steps.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { type BlobJson, blobNamespace, blobOf } from '../../support/blob-client.ts'
+import { tempDir } from '../../support/scope.ts'
 
 const rollup = blobNamespace('rollup')
 const other = blobNamespace('other')
 
-function methodsOf(test: TestContext) {
-  const node = new FakeNode()
-  const methods = new Methods(node)
+function methodsOf(test: TestContext, node = new FakeNode(), calls?: CallStore) {
+  const methods = new Methods(node, undefined, calls)
   methods.start()
   test.after(() => methods.stop())
   const call = async <T>(method: string, ...params: unknown[]): Promise<T> => {
@@ -332,6 +336,44 @@ test('the retry of a call that timed out adds no copy, and a later equal call do
     const later = await call<number>('blob.Submit', blobs)
     assert.deepEqual([later > height, await countAt(later)], [true, 2])
   }
+})
+
+test('the retry of a call that a crash has interrupted adds no copy, and an equal call after a result does', async (t) => {
+  const [node, path] = [new FakeNode(), join(tempDir(t), 'blob-calls')]
+  const restart = async () => {
+    const file = await BlobCallFile.open(path, { warn: () => assert.fail() })
+    return { file, ...methodsOf(t, node, file) }
+  }
+  const blobs = [blobOf(rollup, 'a')]
+  const first = await restart()
+  assert.equal(await first.submit('b'), 1)
+  const isTaken = node.nextSubmission()
+  const gone = new AbortController()
+  const lost = first.methods.answer({
+    method: 'blob.Submit',
+    params: [blobs],
+    address: '127.0.0.1',
+    signal: gone.signal,
+  })
+  await isTaken
+  gone.abort()
+  await assert.rejects(lost, { message: timedOut })
+  appendFileSync(path, '{"digest":"torn')
+  node.finalise()
+
+  const second = await restart()
+  assert.equal(await second.call('blob.Submit', blobs), 2)
+  await second.file.flush()
+  const third = await restart()
+  assert.deepEqual([await third.submit('a'), await third.submit('b')], [3, 4])
+  await third.file.flush()
+})
+
+test('a call that cannot be recorded submits nothing', async (t) => {
+  const file = await BlobCallFile.open(join(tempDir(t), 'gone/blob-calls'), { warn: () => undefined })
+  const { node, call } = methodsOf(t, new FakeNode(), file)
+  await assert.rejects(call('blob.Submit', [blobOf(rollup, 'a')]), { code: 'ENOENT' })
+  assert.equal(node.submissions.length, 0)
 })
 
 test("a refused retry stays in doubt, and another client's equal call is no retry", async (t) => {
