@@ -65,11 +65,6 @@ class Duplicates:
             self._note((each.id, since) for each in call.slots[start:end])
             start = max(start, end)
 
-    def forget(self, ids: Iterable[str]) -> None:
-        """The program has learned that these are final, so an equal message is a new event and no longer a retry."""
-        for message_id in ids if self._failed else ():
-            self._failed.pop(message_id, None)
-
     def is_judged(self, message: Message) -> bool:
         return not (self._repeats_are_retries or message.timestamp or message.data.startswith(ENVELOPE_TAG))
 

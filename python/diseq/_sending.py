@@ -101,9 +101,7 @@ class Sending:
 
     async def positions_of(self, ids: list[str], timeout: float) -> list[Position]:
         self._writer.wake()
-        positions = await self._waits.positions_of(ids, timeout)
-        self.queue.duplicates.forget(ids)
-        return positions
+        return await self._waits.positions_of(ids, timeout)
 
     async def close(self, cause: BaseException | None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""

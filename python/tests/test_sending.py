@@ -63,15 +63,6 @@ class Repeats(unittest.TestCase):
             self.client.send_many([A, B, C])
         self.assertEqual((caught.exception.duplicates, caught.exception.stored), ([0, 1, 2], []))
 
-    def test_a_message_that_a_wait_has_found_final_is_no_longer_retried(self) -> None:
-        def failing() -> Iterator[Message]:
-            yield A
-            raise KeyError
-
-        self.assertRaises(KeyError, self.client.send_many, failing())
-        self.client.wait(A)
-        self.assertRaises(diseq.DuplicateError, self.client.send, A)
-
     def test_a_repeat_is_raised_although_the_import_then_fails_for_another_reason(self) -> None:
         self.client.send(A)
         self.node.quota_bytes = 500_000

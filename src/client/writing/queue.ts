@@ -177,11 +177,6 @@ export class Queue {
     }
   }
 
-  /** The program has learned that the message is final, so an equal one is a new event and no longer a retry. */
-  forget(id: MessageId): void {
-    this.#failed.delete(id)
-  }
-
   get #node(): string {
     return this.#context.nodes[0] ?? ''
   }

@@ -78,16 +78,6 @@ test('the retry of a sendMany that failed succeeds once, although it repeats wha
   await assert.rejects(diseq.sendMany(input(false)), { code: 'duplicate' })
 })
 
-test('once a wait has found the message of a failed call final, an equal message is no longer its retry', async () => {
-  const { diseq, finalize } = await aNetwork()
-  const message = { namespace: 'log', data: Buffer.from('a') }
-  const failing = diseq.client.send(message, { wait: 'final', waitTimeoutMs: 1 })
-  const { code, ids } = await failing.catch((error) => error)
-  assert.equal(code, 'timeout')
-  await Promise.all([diseq.wait(ids[0]), finalize()])
-  await assert.rejects(diseq.send(entry('a')), { code: 'duplicate' })
-})
-
 test('a wait costs one request for all the messages of a block, and no proof of a single one', async () => {
   const { diseq, paths, finalize } = await aNetwork()
   const sending = diseq.send(
