@@ -3,14 +3,13 @@
 import asyncio
 import math
 import time
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 from ._errors import RefusedError, UnavailableError, VerificationError, checking
 from ._failover import Failover, is_invalid
-from ._link import Anchor, Link
+from ._link import Anchor, Link, watermark_of
 from ._messages import MAX_REQUEST_MESSAGES, Position
 from ._node import Node, Request, identity_of
 from ._positions import Header
@@ -48,7 +47,8 @@ class Lookups:
 
     async def everywhere(self, ids: Sequence[str], link: Link | None = None) -> States:
         """The most hopeful state that any node gives. A node that fails counts as knowing nothing, except that of
-        `link`, whose error is raised unless it is a refusal. `verdictCount` nodes say that it cannot become final."""
+        `link`, whose error is raised unless it is a refusal. `verdictCount` nodes say that it cannot become final, and
+        `absentUpTo` has the latest block of each node that has it neither final nor pending."""
         if not ids:
             return {}
         others = [node for node in self._failover.nodes if not link or node is not link.node]
@@ -57,12 +57,20 @@ class Lookups:
         answers = await asyncio.gather(*asks, return_exceptions=True)
         if link and isinstance(answers[-1], UnavailableError | VerificationError):
             raise answers[-1]
-        states = [{'id': each, 'state': 'unknown'} for each in ids]
-        states += [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
+        states = [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
         ranks = {'unknown': 0, 'pending': 2, 'unproven': 3, 'final': 4}
-        verdicts = Counter(each['id'] for each in states if each['state'] not in ranks)
-        best = {each['id']: each for each in sorted(states, key=lambda each: ranks.get(each['state'], 1))}
-        return {each: {**state, 'verdictCount': verdicts[each]} for each, state in best.items()}
+        found: States = {each: {'id': each, 'state': 'unknown', 'verdictCount': 0, 'absentUpTo': []} for each in ids}
+        for state in sorted(states, key=lambda each: ranks.get(each['state'], 1)):
+            known, is_verdict = found[state['id']], state['state'] not in ranks
+            heights = [state['asOf']] if is_verdict or state['state'] == 'unknown' else []
+            counts = {'verdictCount': known['verdictCount'] + is_verdict, 'absentUpTo': known['absentUpTo'] + heights}
+            found[state['id']] = state | counts
+        return found
+
+    @property
+    def witnesses_needed(self) -> int:
+        """How many nodes must agree that a message is lost, if the client has a genesis file."""
+        return min(2, len(self._failover.nodes))
 
     async def _ask(self, node: Node, template: Request, ids: Sequence[str], until: float, is_proven: bool) -> States:
         found: States = {}
@@ -102,7 +110,9 @@ class Lookups:
                 self._anchor.advance(header['height'], header['id'].hex())
             if self._proofs is None and final:
                 self._anchor.advance(max(each['height'] for each in final), None)
-        return {each['id']: each for each in states}
+        # Release 0.9.0 names no block.
+        as_of = watermark.height if (watermark := watermark_of(response)) else math.inf
+        return {each['id']: each if each['state'] == 'final' else each | {'asOf': as_of} for each in states}
 
     async def _verify(self, node: Node, body: dict[str, Any], final: list[dict[str, Any]]) -> list[Header]:
         assert self._anchor.verifier is not None

@@ -47,6 +47,8 @@ class QueueEntry:
         self.is_group, self.created_at, self._call_key = call.is_group, time.monotonic(), call.key
         self.earlier: dict[str, int] = {}
         """The `since` of the messages that earlier calls may have stored."""
+        self._listed: dict[str, int] = {}
+        """The lowest block that may contain each message that a node already had, if that is below `since`."""
         self.refusals: dict[Node, Error] = {}
         self.rejections: dict[Node, Error] = {}
         """The refusals that nodes have stated after their acknowledgement. Another's does not lift them."""
@@ -65,6 +67,16 @@ class QueueEntry:
         """Infinite while no node can have one of its messages."""
         own = self.since if self.copies else math.inf
         return min(own, *self.earlier.values()) if self.earlier else own
+
+    @property
+    def resend_since(self) -> float:
+        """Also covers other senders' copies, so that no node that has pruned them takes a resend for new."""
+        listed = (since for each, since in self._listed.items() if self.is_group or each in self.open)
+        return min([self.lowest_since, *listed])
+
+    def note_listed(self, offsets: Iterable[int], min_height: int) -> None:
+        for each in (self.messages[at].id for at in offsets if min_height < self.since):
+            self._listed[each] = min(min_height, self._listed.get(each, min_height))
 
     @property
     def is_divisible(self) -> bool:
@@ -155,10 +167,18 @@ class Queue:
                 blockers.update(dict.fromkeys(entry.keys, blocker))
             yield entry, blocker
 
+    def needs_verdict(self, entry: QueueEntry) -> bool:
+        """Whether its call must learn of a repeat, which only a node with the latest blocks can recognize."""
+        return entry.call is not None and any(map(self.duplicates.is_judged, entry.messages))
+
     def next_request(self, link: Link) -> list[QueueEntry]:
         request: list[QueueEntry] = []
         size = count = 0
+        held_back: set[object] = set()
         for entry in (each for each, blocker in self.obstacles(link) if blocker is None):
+            if not link.is_at_tip and (self.needs_verdict(entry) or not held_back.isdisjoint(entry.keys)):
+                held_back.update(entry.keys)
+                continue
             if entry.call is None and entry.is_divisible and len(entry.open) < len(entry.messages):
                 entry.messages = list(entry.open.values())
             size, count = size + entry.size, count + len(entry.messages)

@@ -30,7 +30,7 @@ class Refusals:
         """Pauses the entries that have caused the error of a write. Raises it if it is a failure of the node."""
         nodes = [link.node]
         if error._min_since:
-            refused = [each for each in link.due if each.lowest_since < error._min_since]
+            refused = [each for each in link.due if each.resend_since < error._min_since]
         elif isinstance(error, BusyError) and (
             error.status == 429 or error.code not in ('', 'no-validator', 'other-node')
         ):

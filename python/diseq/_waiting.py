@@ -137,11 +137,10 @@ class Waits:
         failed = [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]
         queued = {each: {'state': 'pending'} for each in failed if each in self._queue.by_id}
         others = await self._lookups.everywhere([each for each in failed if each not in queued])
-        needed = min(2, len(self._failover.nodes))
         return queued | {
             each: {
                 **(states[each] if state['state'] == 'unknown' else state),
-                'isAlone': state['verdictCount'] < needed,
+                'isAlone': state['verdictCount'] < self._lookups.witnesses_needed,
             }
             for each, state in others.items()
         }

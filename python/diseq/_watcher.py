@@ -9,7 +9,7 @@ from itertools import accumulate, takewhile
 from ._errors import Error, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
 from ._lookups import OPEN_STATES, Lookups, States
-from ._messages import MAX_REQUEST_MESSAGES
+from ._messages import MAX_REQUEST_MESSAGES, Message
 from ._queue import Queue, QueueEntry
 
 
@@ -40,7 +40,7 @@ class Watcher:
         entries = [each for each in link.due if each.call is None and not each.is_group]
         heights = range(expires_at, self._anchor.height + 1)
         ids = [key for entry in entries for key, each in entry.open.items() if (each.expires_at or 0) in heights]
-        await self.give_up(entries, dict.fromkeys(ids, not_sequenced(link.node.url, {'state': 'expired'})))
+        await self._expire(entries, dict.fromkeys(ids, not_sequenced(link.node.url, {'state': 'expired'})))
 
     async def retire_final(self, link: Link, entries: Sequence[QueueEntry]) -> States:
         """Returns the states of the entries' messages. With a genesis file, a message retires only with a proof, and an
@@ -57,7 +57,25 @@ class Watcher:
 
     async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
         """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one."""
-        states, height = await self._lookups.everywhere(list(errors), self._queue.link), self._anchor.height
+        self._give_up(entries, errors, await self._lookups.everywhere(list(errors), self._queue.link))
+
+    async def _expire(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> list[str]:
+        """Like `give_up`. With a genesis file, two nodes that have reached a message's expiry must lack it, because the
+        program may then sign it again. Returns the messages that are kept for want of those."""
+        states = await self._lookups.everywhere(list(errors), self._queue.link)
+
+        def is_unconfirmed(message: Message) -> bool:
+            state, expires_at = states[message.id], message.expires_at or math.inf
+            witness_count = sum(height >= expires_at for height in state['absentUpTo'])
+            return state['state'] != 'final' and witness_count < self._lookups.witnesses_needed
+
+        messages = (each for entry in entries for each in entry.open.values() if each.id in errors)
+        kept = {each.id for each in messages if is_unconfirmed(each)} if self._anchor.verifier else set()
+        self._give_up(entries, {each: error for each, error in errors.items() if each not in kept}, states)
+        return list(kept)
+
+    def _give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], states: States) -> None:
+        height = self._anchor.height
         final = {each for each in _ids_with(states, 'final') if states[each]['height'] <= height}
         if len(final) < len(_ids_with(states, 'final')):
             # The next handshake brings the anchor up to date.
@@ -86,7 +104,7 @@ class Watcher:
                 elif (messages[each].expires_at or math.inf) > self._anchor.height:
                     doubted[each] = unconfirmed(errors.pop(each))
         if errors:
-            await self.give_up(entries, errors)
+            doubted |= {each: unconfirmed(errors[each]) for each in await self._expire(entries, errors)}
         if doubted:
             self._offer_to_others(link, entries, doubted)
 

@@ -9,7 +9,6 @@ import time
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import replace
-from itertools import takewhile
 from typing import Any
 
 from ._background import log
@@ -31,6 +30,10 @@ from ._watcher import Watcher
 _FRESH_SECONDS = 10
 # The longest pause between two sweeps, and the pause before another handshake while nobody waits.
 _BACKGROUND_SECONDS = 1
+_MAY_MISS_REPEATS = (
+    'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat; '
+    'give it a timestamp, or set repeats_are_retries'
+)
 
 
 class Writer:
@@ -101,6 +104,8 @@ class Writer:
                 await self._sweep(link)
             elif request := queue.next_request(link):
                 await self._write(link, request)
+            elif not link.is_at_tip and any(map(queue.needs_verdict, link.due)):
+                self._end(link, BusyError(f'{link.node.url} {_MAY_MISS_REPEATS}', code='behind', node=link.node.url))
             else:
                 await self._pause()
         self._writing = None
@@ -230,20 +235,13 @@ class Writer:
         self._refusals.failures[node], self._review_at = error, -math.inf
 
     async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
-        if not link.is_at_tip and not (entries := list(takewhile(self._needs_no_verdict, entries))):
-            why = (
-                'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat; '
-                'give it a timestamp, or set repeats_are_retries'
-            )
-            self._end(link, BusyError(f'{link.node.url} {why}', code='behind', node=link.node.url))
-            return
         if not all(map(self._is_intact, entries)):
             return
         for entry in entries:
             entry.since = entry.since if entry.copies else self._anchor.height + 1
             self._queue.add_copies(entry, 1)
         query = {
-            'since': min(each.lowest_since for each in entries),
+            'since': min(each.resend_since for each in entries),
             **({'group': 'true'} if entries[0].is_group else {}),
         }
         messages = [message for entry in entries for message in entry.messages]
@@ -278,9 +276,6 @@ class Writer:
             for entry in entries if repeat_count else ():
                 self._queue.add_copies(entry, repeat_count)
 
-    def _needs_no_verdict(self, entry: QueueEntry) -> bool:
-        return entry.call is None or not any(map(self._queue.duplicates.is_judged, entry.messages))
-
     def _is_intact(self, entry: QueueEntry) -> bool:
         """A client without a genesis file can check signatures only once a node has named its chain."""
         if (call := entry.call) and call.has_unchecked:
@@ -312,7 +307,10 @@ class Writer:
         for entry in entries if indexes else ():
             marks[entry] = [at for at in range(len(entry.messages)) if start + at in indexes]
             start += len(entry.messages)
-        repeats = await self._repeats_of(link, marks, _number_of(response, 'diseq-min-height', 0))
+        min_height = _number_of(response, 'diseq-min-height', 0)
+        for entry, offsets in marks.items():
+            entry.note_listed(offsets, max(1, int(min_height)))
+        repeats = await self._repeats_of(link, marks, min_height)
         ticket = _number_of(response, 'diseq-ticket', math.inf)
         link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
         link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))

@@ -92,6 +92,10 @@ export class Entry {
   /** The messages that every acknowledgement has listed as duplicates. */
   #listed = none
   #finalBefore = none
+  /** The lowest block that may contain each message that a node already had, if that is below `firstHeight`. */
+  #listedSince: Map<number, number> | undefined
+  /** The messages that the caller has been told are not stored, so that the client no longer sends them. */
+  #withdrawn: ReadonlySet<number> | undefined
 
   /** @throws TypeError, RangeError if a message cannot be encoded. */
   constructor(messages: readonly OutgoingMessage[], options: CallOptions, number: number) {
@@ -122,6 +126,8 @@ export class Entry {
   get earlierSince(): number {
     let lowest = this.options.since ?? Number.POSITIVE_INFINITY
     for (const since of this.retried?.values() ?? none) lowest = Math.min(lowest, since)
+    for (const [at, since] of this.#listedSince ?? [])
+      if (this.options.isGroup || this.isOpen(at)) lowest = Math.min(lowest, since)
     return lowest
   }
 
@@ -131,16 +137,24 @@ export class Entry {
     return isGroup || this.ids.length === 0 || (readReceipt !== undefined && !this.isAcknowledged)
   }
 
-  /** The indexes of the messages that are not known to be settled. */
+  /** The indexes of the messages that are neither withdrawn nor known to be settled. */
   get open(): number[] {
     const open: number[] = []
-    for (const [at, { state }] of this.states.entries()) if (state === 'pending') open.push(at)
+    for (let at = 0; at < this.states.length; at++) if (this.isOpen(at)) open.push(at)
     return open
   }
 
   /** The indexes of the messages of its next request. A group is never split, and a first write is checked as a whole. */
   get toSend(): number[] {
     return this.options.isGroup || !this.isAcknowledged ? [...this.ids.keys()] : this.open
+  }
+
+  isOpen(at: number): boolean {
+    return this.states[at]?.state === 'pending' && !this.#withdrawn?.has(at)
+  }
+
+  withdraw(indexes: readonly number[]): void {
+    this.#withdrawn = new Set(indexes)
   }
 
   textOf(at: number): string {
@@ -168,6 +182,15 @@ export class Entry {
   endWrite({ mayBeStored }: { readonly mayBeStored: boolean }): void {
     this.#inFlightCount -= 1
     if (!mayBeStored) this.copies -= 1
+  }
+
+  /** Records which messages a node already had, so that no node that has pruned their blocks takes a resend for new.
+   *  @param minHeight the lowest block that may contain one of them. */
+  noteListed(listed: readonly number[], minHeight: number): void {
+    for (const at of minHeight < this.firstHeight ? listed : none) {
+      this.#listedSince ??= new Map()
+      this.#listedSince.set(at, Math.min(minHeight, this.#listedSince.get(at) ?? minHeight))
+    }
   }
 
   /** Records the end of a request that was acknowledged. @param listed the messages that the node already had. */

@@ -36,6 +36,14 @@ interface Lookup {
   readonly watermark: Watermark | undefined
 }
 
+/** What all nodes say about a message. */
+export interface Surveyed {
+  /** The most advanced state. */
+  best: KnownState
+  /** The latest block of each node that has it neither final nor pending; Infinity at release 0.9.0, which names none. */
+  readonly absentUpTo: number[]
+}
+
 interface Query {
   readonly ids: readonly MessageId[]
   /** Whether positions must be proven, if the client has a genesis file. */
@@ -92,22 +100,34 @@ export async function lookUp(
   return { states: states.map(ifProven), watermark }
 }
 
-/** Asks all nodes, and returns the most advanced state of each message. A node that fails is skipped. */
+/** How many nodes must agree that a message is lost, if the client has a genesis file. */
+export function witnessesNeeded({ nodes }: CallContext): number {
+  return Math.min(2, new Set(nodes).size)
+}
+
+/** Asks all nodes. A node that fails is skipped. */
 export async function lookUpEverywhere(
   context: CallContext,
   anchor: Anchor,
   ids: readonly MessageId[],
-): Promise<Map<MessageId, KnownState>> {
+): Promise<Map<MessageId, Surveyed>> {
   const ranks = ['unknown', 'expired', 'refused', 'pending', 'final']
-  const best = new Map<MessageId, KnownState>(ids.map((id) => [id, { id, state: 'unknown' }]))
-  for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
-    const query = { ids: ids.slice(at, at + maxMessagesPerRequest), isProven: true }
+  const surveyed = new Map<MessageId, Surveyed>(
+    ids.map((id) => [id, { best: { id, state: 'unknown' }, absentUpTo: [] }]),
+  )
+  const distinct = [...surveyed.keys()]
+  for (let at = 0; at < distinct.length; at += maxMessagesPerRequest) {
+    const query = { ids: distinct.slice(at, at + maxMessagesPerRequest), isProven: true }
     const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) => lookUp(own, anchor, query))
-    for (const known of answers.flatMap(({ states }) => states))
-      if (ranks.indexOf(known.state) > ranks.indexOf(best.get(known.id)?.state ?? ''))
-        best.set(known.id, known)
+    for (const { states, watermark } of answers)
+      for (const known of states) {
+        const each = surveyed.get(known.id) as Surveyed
+        const rank = ranks.indexOf(known.state)
+        if (rank > ranks.indexOf(each.best.state)) each.best = known
+        if (rank < ranks.indexOf('pending')) each.absentUpTo.push(watermark?.height ?? Infinity)
+      }
   }
-  return best
+  return surveyed
 }
 
 /** A node of release 0.9.0 takes the path for that of one message, and refuses the POST. */

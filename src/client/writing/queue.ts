@@ -92,7 +92,10 @@ export class Queue {
 
   /** Call after each request that had the entry. It may have been accepted, or have turned out to have no copy. */
   afterWrite(entry: Entry, node: string): void {
-    if (entry.isAccepted) this.#accept(entry, node)
+    if (entry.isAccepted && !entry.isAcknowledged) {
+      this.#accept(entry, node)
+      if (entry.duplicates.length > 0 && entry.open.length === 0) this.retire(entry, node)
+    }
     if (!entry.hasFailed || entry.copies > 0) return
     this.#remove(entry)
     for (const caller of entry.callers) if (caller.goal === 'flush') caller.resolve(entry.states)
@@ -203,12 +206,16 @@ export class Queue {
     for (const caller of entry.callers) if (caller.onAccepted !== undefined) this.#tellAccepted(entry, caller)
   }
 
-  /** The entry stays for its other messages, and its call leaves no record, so that a retry fails in the same way. */
+  /** Withdraws the repeats, because the error says that they are not stored. The entry stays for its other messages, and
+   *  its call leaves no record, so that a retry fails in the same way. */
   #refuseRepeats(entry: Entry, node: string): void {
     const repeats = this.refusesRepeats ? entry.repeats : []
-    if (repeats.length === 0) return
-    for (const caller of entry.callers)
-      if (caller.onAccepted !== undefined) caller.reject(errorForRepeats(entry, node, repeats))
+    const call = repeats.length > 0 && entry.callers.values().find(({ onAccepted }) => onAccepted)
+    if (!call) return
+    call.reject(errorForRepeats(entry, node, repeats))
+    entry.withdraw(repeats)
+    for (const at of repeats) this.#unindex(entry, entry.ids[at])
+    for (const caller of entry.callers) if (repeats.includes(caller.at ?? -1)) caller.resolve(entry.states)
   }
 
   #tellAccepted(entry: Entry, caller: Caller): void {
@@ -246,8 +253,12 @@ export class Queue {
   #remove(entry: Entry): void {
     if (this.#written.delete(entry)) this.#writtenBytes -= costOf(entry)
     else if (!this.#unwritten.delete(entry)) return
-    for (const id of entry.ids) if (this.#byId.get(id) === entry) this.#byId.delete(id)
+    for (const id of entry.ids) this.#unindex(entry, id)
     for (const reader of this.readers) reader.onRemoved(entry)
+  }
+
+  #unindex(entry: Entry, id: MessageId | undefined): void {
+    if (this.#byId.get(id) === entry) this.#byId.delete(id)
   }
 }
 

@@ -15,7 +15,15 @@ import { pollMs } from '../core/retries.ts'
 import type { MessageState } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
 import type { Link, Sending } from './link.ts'
-import { isSettled, type KnownState, lookUp, lookUpEverywhere, maxMessagesPerRequest } from './lookup.ts'
+import {
+  isSettled,
+  type KnownState,
+  lookUp,
+  lookUpEverywhere,
+  maxMessagesPerRequest,
+  type Surveyed,
+  witnessesNeeded,
+} from './lookup.ts'
 
 /** An entry's messages in a request. */
 export interface Part {
@@ -127,7 +135,7 @@ async function dropExpired(context: OneNode, link: Link, expiresAt: number): Pro
   const assumed = states.map(
     (each): KnownState => (each.state === 'unknown' ? { ...each, state: 'expired' } : each),
   )
-  settleAll({ queue, node }, parts, await withSecondOpinion(link.sending, assumed))
+  settleAll({ queue, node }, parts, await confirmed(link, parts, assumed))
 }
 
 /** Ends entries that a node has refused for good. A node may have an earlier copy, so first all are asked: a final message
@@ -142,7 +150,7 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
   const known = await lookUpEverywhere(context, anchor, idsOf(parts))
   for (const [entry, error] of refused) {
     const part = { entry, indexes: entry.open }
-    const states = idsOf([part]).map((id): KnownState => known.get(id) ?? { id, state: 'unknown' })
+    const states = idsOf([part]).map((id): KnownState => known.get(id)?.best ?? { id, state: 'unknown' })
     const finals = states.map(
       (each): KnownState => (each.state === 'final' ? each : { ...each, state: 'unknown' }),
     )
@@ -161,17 +169,36 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
   }
 }
 
-/** With a genesis file, one node's word does not end a message that another node proves to be final. */
-export async function withSecondOpinion(
-  { context, anchor }: Sending,
+/** With a genesis file, one node's word does not end a message, because the program may then sign it again. An expiry counts
+ *  once the anchor has passed it, and two nodes that have reached it lack the message. Any other such word is only that
+ *  node's refusal. */
+export async function confirmed(
+  link: Link,
+  parts: readonly Part[],
   states: readonly KnownState[],
 ): Promise<readonly KnownState[]> {
-  const ids = states.flatMap((each) => (isSettled(each) && each.state !== 'final' ? each.id : []))
-  if (anchor.sets === undefined || ids.length === 0) return states
-  const known = await lookUpEverywhere(context, anchor, ids)
-  return states.map((each) =>
-    known.get(each.id)?.state === 'final' ? (known.get(each.id) as KnownState) : each,
-  )
+  const { context, anchor } = link.sending
+  const { node } = link
+  const isNegative = ({ state }: KnownState) => state === 'expired' || state === 'refused'
+  if (anchor.sets === undefined || !states.some(isNegative)) return states
+  await link.ask((own) => anchor.update(own))
+  const ids = states.filter(isNegative).map(({ id }) => id)
+  const surveyed = await lookUpEverywhere(context, anchor, ids)
+  const messages = parts.flatMap(({ entry, indexes }) => indexes.map((at) => ({ entry, at })))
+  return states.map((known, position): KnownState => {
+    if (!isNegative(known)) return known
+    const { best, absentUpTo } = surveyed.get(known.id) as Surveyed
+    if (best.state === 'final') return best
+    const { entry, at } = messages[position] as (typeof messages)[number]
+    const expiresAt = entry.fieldsOf(at).expiresAt ?? Infinity
+    const witnessCount = absentUpTo.filter((height) => height >= expiresAt).length
+    if (known.state === 'expired' && expiresAt <= anchor.height && witnessCount >= witnessesNeeded(context))
+      return known
+    const why = typeof known.reason === 'string' ? `: ${known.reason}` : ''
+    const sentence = `only ${node} reports the message as ${known.state}${why}`
+    link.revoke(entry, new ClientError('refused', sentence, { node, index: at }))
+    return { id: known.id, state: 'pending' }
+  })
 }
 
 export function idsOf(parts: readonly Part[]): MessageId[] {

@@ -91,17 +91,16 @@ export class Sender implements Sending {
     })
   }
 
-  /** Waits for a message that a node may have from this client. Undefined if it is not in the queue. */
-  follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState> | undefined {
+  /** Waits for a message that a node may have from this client. Undefined if it is not in the queue, or is withdrawn. */
+  async follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState | undefined> {
     const lost = this.queue.lost.get(id as MessageId)
     this.queue.lost.delete(id as MessageId)
-    if (lost !== undefined && lost.state !== 'pending') return Promise.resolve(lost)
+    if (lost !== undefined && lost.state !== 'pending') return lost
     const entry = this.queue.find(id)
     if (entry === undefined || entry.copies === 0) return undefined
     const at = entry.states.findIndex((state) => state.id === id)
-    const state = entry.states[at] as MessageState
-    if (state.state !== 'pending') return Promise.resolve(state)
-    return this.#wait(entry, { signal, goal: 'finality', at }).then((states) => states[at] as MessageState)
+    if (entry.isOpen(at)) await this.#wait(entry, { signal, goal: 'finality', at })
+    return entry.states[at]?.state === 'pending' ? undefined : entry.states[at]
   }
 
   /** See `Client.flush`. */
@@ -123,9 +122,11 @@ export class Sender implements Sending {
     )
     clearInterval(timer)
     call.abort()
-    const isLost = (at: number) => (each: MessageState) =>
-      each.state !== 'final' && (each.state !== 'pending' || results[at]?.status === 'rejected')
-    const failed = entries.flatMap(({ states }, at) => states.filter(isLost(at)).map(({ id }) => id))
+    const failed = entries.flatMap((entry, number) => {
+      const isLost = ({ state }: MessageState, at: number) =>
+        state === 'pending' ? results[number]?.status === 'rejected' && entry.isOpen(at) : state !== 'final'
+      return entry.states.filter(isLost).map(({ id }) => id)
+    })
     const ids = [...new Set([...lostBefore, ...queue.lost.keys(), ...failed])]
     queue.lost.clear()
     if (ids.length === 0) return

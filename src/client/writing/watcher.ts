@@ -4,8 +4,8 @@ import { ClientError } from '../core/errors.ts'
 import { pollMs } from '../core/retries.ts'
 import type { Entry } from './entry.ts'
 import type { Link } from './link.ts'
-import { type KnownState, lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
-import { idsOf, type Part, settleAll, withSecondOpinion } from './refusals.ts'
+import { lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
+import { confirmed, idsOf, type Part, settleAll } from './refusals.ts'
 
 /** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
 const holdMs = 1_000
@@ -139,33 +139,6 @@ async function ask(
   })
   if (lost !== undefined) throw lossOf(link, lost)
   return hasProgress
-}
-
-/** With a genesis file, one node's word never ends a message, because the program may then sign it again. An expiry counts
- *  once the anchor has passed it, and no node proves the message final. Any other such word is only that node's refusal. */
-async function confirmed(
-  link: Link,
-  parts: readonly Part[],
-  states: readonly KnownState[],
-): Promise<readonly KnownState[]> {
-  const { anchor } = link.sending
-  const { node } = link
-  const isNegative = ({ state }: KnownState) => state === 'expired' || state === 'refused'
-  if (anchor.sets === undefined || !states.some(isNegative)) return states
-  await link.ask((context) => anchor.update(context))
-  const messages = parts.flatMap(({ entry, indexes }) => indexes.map((at) => ({ entry, at })))
-  const credible = states.map((known, position): KnownState => {
-    const { entry, at } = messages[position] as (typeof messages)[number]
-    if (!isNegative(known)) return known
-    if (known.state === 'expired' && (entry.fieldsOf(at).expiresAt ?? Infinity) <= anchor.height) return known
-    const why = typeof known.reason === 'string' ? `: ${known.reason}` : ''
-    link.revoke(
-      entry,
-      new ClientError('refused', `${node} reports the message as ${known.state}${why}`, { node, index: at }),
-    )
-    return { id: known.id, state: 'pending' }
-  })
-  return withSecondOpinion(link.sending, credible)
 }
 
 /** Runs `retire`, and restarts the link's stall timer if its oldest entry has gone. */

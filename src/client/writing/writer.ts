@@ -134,7 +134,9 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
     }
     readReceipt?.(reply)
     const listed = duplicatesByPart(context, reply, parts)
-    await findEarlierCopies(context, link, parts, { listed, minHeight: reply.minHeight ?? 1 })
+    const minHeight = reply.minHeight ?? 1
+    for (const [at, { entry }] of parts.entries()) entry.noteListed(listed[at] ?? [], minHeight)
+    await findEarlierCopies(context, link, parts, { listed, minHeight })
     outcome = undefined
     onAcknowledged(link, parts, reply, listed)
     return reply

@@ -71,6 +71,19 @@ test('a simulated retry after two eras is a duplicate at an archive', async () =
   await delivers({ traffic: growth(32), application: { addresses: ['node1'], steps } })
 })
 
+test('a simulated repeat is not resent to a node that has pruned its first copy', async () => {
+  await delivers({
+    traffic: growth(100),
+    faults: [fault('crash', 1, 15_100, 30_000)],
+    application: {
+      addresses: ['node1', 'node2'],
+      repeatsAreRetries: false,
+      hasGenesis: true,
+      steps: [send(2_000, 'old'), send(15_000, 'old'), send(16_000, 'new')],
+    },
+  })
+})
+
 test('a simulated retry of a final message is not called expired', async () => {
   const steps = [send(2_000, 'brief', { lifeBlocks: 4 }), send(14_000, 'brief')]
   await delivers({ traffic: growth(8), application: { addresses: ['node1'], steps } })
