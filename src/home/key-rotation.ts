@@ -42,10 +42,14 @@ const retiredFolder = 'retired'
 /** Beside the waiting keys, if they may have signed in another copy of the home. */
 const distrustName = 'may-have-signed'
 
-/** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk.
- *  @throws HomeError if this home's keys cannot be rotated. */
+/** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk. */
+export function waitingHome(home: string): string {
+  return join(homePaths(home).keys, nextFolder)
+}
+
+/** Like `waitingHome`. @throws HomeError if this home's keys cannot be rotated. */
 export function nextKeysHome(home: string): string {
-  const { genesis, keys } = homePaths(home)
+  const { genesis } = homePaths(home)
   if (readGenesisFile(genesis).faultModel === 'synchronous')
     throw new HomeError('contradiction', 'the synchronous fault model does not allow changes of keys')
   if (hasNodeKeyAlone(home) || isSignerHome(home) || loadConfig({ home, env: {} }).signer !== undefined)
@@ -53,12 +57,12 @@ export function nextKeysHome(home: string): string {
       'contradiction',
       `${home}: its validator uses a remote signer; generate new keys in a new home, as in "Rotate the keys" in docs/run/signer.md`,
     )
-  return join(keys, nextFolder)
+  return waitingHome(home)
 }
 
 /** The peer id of the new keys, while they wait for `finishRotation`. */
 export function waitingPeerId(home: string): PeerId | undefined {
-  const next = join(homePaths(home).keys, nextFolder)
+  const next = waitingHome(home)
   return exists(homePaths(next).nodeSeed) ? peerIdOfHome(next) : undefined
 }
 
@@ -74,14 +78,14 @@ export function retiredHomes(home: string): string[] {
 
 /** Makes the waiting keys, if any, begin with a signing recovery. The present key's recovery may have ended by then. */
 export function distrustWaitingKeys(home: string): void {
-  const next = join(homePaths(home).keys, nextFolder)
+  const next = waitingHome(home)
   if (exists(next)) replaceFileSync(join(next, distrustName), '')
 }
 
 /** Checks that a copy has the keys of one validator, although a rotation replaces them one at a time. Call it after copying
  *  them. @throws HomeError */
 export function requireWholeKeySet(copy: string, home: string): void {
-  const next = join(homePaths(home).keys, nextFolder)
+  const next = waitingHome(home)
   const textOf = (each: string, name: (typeof seeds)[number]) =>
     quietly(() => readFile(homePaths(each)[name]).toString('hex'))
   const isSame = (one: string, name: (typeof seeds)[number]) => textOf(one, name) === textOf(copy, name)

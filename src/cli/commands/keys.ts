@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { isEncrypted } from '../../home/encrypted-key.ts'
 import { homePaths } from '../../home/home.ts'
 import { HomeError } from '../../home/home-error.ts'
-import { finishRotation, nextKeysHome, retiredHomes } from '../../home/key-rotation.ts'
+import { finishRotation, nextKeysHome, retiredHomes, waitingHome } from '../../home/key-rotation.ts'
 import {
   hasKeys,
   hasNodeKeyAlone,
@@ -137,8 +137,8 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
   const record = isSigner ? publicVotingKeysOf(home) : validatorRecordOf(readKeys(home), { name, power })
   if (encrypt || decrypt) {
     const passphrase = encrypt ? (early ?? readNewPassphrase(folder)) : undefined
-    // The node reads its retired keys with the same passphrase.
-    for (const each of [home, ...retiredHomes(home)]) sealKeys(each, passphrase)
+    // The node reads its retired keys with the same passphrase, and the waiting ones after the rotation.
+    for (const each of [home, waitingHome(home), ...retiredHomes(home)]) sealKeys(each, passphrase)
     terminal.note(
       encrypt
         ? `The voting key in ${folder} is now encrypted. A lost passphrase cannot be recovered. Earlier copies remain unencrypted.`

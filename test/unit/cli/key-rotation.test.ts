@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
 import { loadConfig } from '../../../src/home/config.ts'
+import { isEncrypted } from '../../../src/home/encrypted-key.ts'
 import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { nextKeysHome } from '../../../src/home/key-rotation.ts'
@@ -137,4 +138,16 @@ test('an interrupted rotation is completed, and keeps the old keys with their re
     assert.deepEqual([keysOf(home), keysOf(retired), existsSync(next)], [keysOf(copy), old, false])
     assert.deepEqual(readFileSync(homePaths(retired).signingRecord), record)
   }
+})
+
+test('keys that are encrypted during a rotation stay encrypted after it', async (t) => {
+  const { home, paths, rotate } = await aHome(t)
+  const { votingKey } = await rotate('--name', 'dan')
+  process.env.DISEQ_PASSPHRASE = 'a long enough passphrase'
+  t.after(() => delete process.env.DISEQ_PASSPHRASE)
+  const terminal = { env: {}, print() {}, note() {}, progress() {} }
+  assert.equal(await runCli(['keys', '--encrypt', '--home', home], terminal as Terminal), 0)
+  assert.equal((await rotate('--finish')).code, 0)
+  assert.ok(isEncrypted(readFileSync(paths.votingSeed, 'utf8')))
+  assert.equal(keysOf(home).votingKey, votingKey)
 })
