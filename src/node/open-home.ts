@@ -91,6 +91,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     localIdentity,
     log,
     maxOpenFiles: sharesOf(fileLimit).database,
+    keepsAllBlocks: node.config.history === 'all',
     onFailure: fail,
     onProgress: node.slowStart?.onProgress,
     onWrite: metrics.onWrite('database'),

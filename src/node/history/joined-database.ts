@@ -12,10 +12,13 @@ import type { Genesis } from '../../types/index.ts'
 export async function takeJoinedDatabase({
   paths,
   genesis,
+  keepsAllBlocks,
   log,
 }: {
-  readonly paths: Pick<HomePaths, 'database' | 'joiningDatabase' | 'leftDatabase'>
+  readonly paths: Pick<HomePaths, 'database' | 'joiningDatabase' | 'leftDatabase' | 'damagedDatabase'>
   readonly genesis: Genesis
+  /** Whether the node has `history: all`, which its operator may have set since the download. */
+  readonly keepsAllBlocks?: boolean | undefined
   readonly log: Log
 }): Promise<void> {
   const { database, joiningDatabase, leftDatabase } = paths
@@ -27,7 +30,9 @@ export async function takeJoinedDatabase({
     // Opening the old database acquires the home's lock.
     const level = await LevelStore.open(database)
     try {
-      if (!(await complete(level, paths, genesis)))
+      // The repair of a pruned database also uses state sync, whatever the setting.
+      const isWanted = !keepsAllBlocks || exists(paths.damagedDatabase)
+      if (!(isWanted && (await complete(level, paths, genesis))))
         return await rm(joiningDatabase, { recursive: true, force: true })
       await rm(leftDatabase, { recursive: true, force: true })
       await rename(database, leftDatabase)

@@ -30,6 +30,8 @@ interface OpenDatabaseOptions extends Pick<FullCheck, 'onProgress'> {
   readonly localIdentity: LocalIdentity
   readonly log: Log
   readonly maxOpenFiles: number
+  /** Whether the node has `history: all`. */
+  readonly keepsAllBlocks?: boolean
   /** Called after each write. */
   readonly onWrite: OnWrite
   readonly onWriteStart?: OnWriteStart
@@ -51,7 +53,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   const { genesis } = localIdentity
   const paths = homePaths(home)
   requireDisk(home, paths)
-  await takeJoinedDatabase({ paths, genesis, log })
+  await takeJoinedDatabase({ paths, genesis, keepsAllBlocks: options.keepsAllBlocks, log })
   const level = await LevelStore.open(paths.database, onFailure, { maxOpenFiles, onProgress })
   onOpen(() => level.close())
   const repairs = new Repairs({

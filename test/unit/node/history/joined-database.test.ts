@@ -76,11 +76,12 @@ test('messages, evidence and the last signature come along, and every interrupte
   }
 })
 
-test('one that is unfinished, damaged or not ahead is removed, and the old one stays', async (t) => {
-  for (const [height, isDamaged] of [
-    [0, false],
-    [2, false],
-    [5, true],
+test('one that is unfinished, damaged, not ahead or no longer wanted is removed, and the old one stays', async (t) => {
+  for (const [height, isDamaged, keepsAllBlocks] of [
+    [0, false, false],
+    [2, false, false],
+    [5, true, false],
+    [5, false, true],
   ] as const) {
     const paths = homePaths(tempDir(t))
     const write = async (path: string, blocks: number) => {
@@ -94,7 +95,7 @@ test('one that is unfinished, damaged or not ahead is removed, and the old one s
     await write(paths.joiningDatabase, height)
     if (isDamaged) rmSync(join(paths.joiningDatabase, 'CURRENT'))
     const { ino } = statSync(paths.database)
-    assert.equal(await takeJoinedDatabase({ paths, genesis, log }).catch(String), undefined)
+    assert.equal(await takeJoinedDatabase({ paths, genesis, keepsAllBlocks, log }).catch(String), undefined)
     assert.deepEqual([existsSync(paths.joiningDatabase), statSync(paths.database).ino], [false, ino])
   }
 })
