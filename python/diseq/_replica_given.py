@@ -1,16 +1,19 @@
 """Keeps the rules from using the program's connection, where they would see the tables as of the last page.
 
 Other threads may use that connection meanwhile. SQLite's callbacks could tell them apart, but can deadlock with them,
-and a row factory misses a query without rows. So a profile function watches the calls of the rules' own thread.
+and a row factory misses a query without rows. So the calls of the rules' own thread are watched.
 """
 
 import gc
-import sys
+import operator
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
+from functools import partial
+from types import BuiltinMethodType, MethodDescriptorType
 from typing import Any
 lazy import sqlite3
 
+from ._replica_calls import watching_calls
 from ._replica_sql import bad_database, is_busy
 
 _USES_GIVEN = (
@@ -18,7 +21,6 @@ _USES_GIVEN = (
 )
 # Watching slows every call, so a page of this size is watched only if somebody is using the connection.
 _BACKLOG_MESSAGES = 100
-# A profile function misses a call from C, as by `functools.partial`, but sees the program fetch its rows.
 _QUERYING = {'execute', 'executemany', 'executescript', 'fetchone', 'fetchmany', 'fetchall'}
 
 
@@ -42,7 +44,8 @@ class GivenConnection:
         if self._is_own:
             yield
             return
-        count = self._count or object
+        # Whoever uses a connection that is bound to another thread, it is not the rules.
+        count = self._count if self._count and self._is_usable_here() else _no_uses
         before, is_watched = count(), self._is_in_use or messages < _BACKLOG_MESSAGES or not self._count
         try:
             with self._watching() if is_watched else nullcontext():
@@ -58,21 +61,42 @@ class GivenConnection:
         if self._is_in_use and not is_watched:
             raise UnwatchedUseError
 
+    def _is_usable_here(self) -> bool:
+        try:
+            sqlite3.Connection.cursor(self._given)
+        except sqlite3.ProgrammingError:
+            return False
+        return True
+
     @contextmanager
     def _watching(self) -> Iterator[None]:
-        given, is_used = self._given, False
+        is_used = False
 
-        def watch(_: object, event: str, function: Any) -> None:
+        def watch(function: object, first: object) -> None:
             nonlocal is_used
-            if event == 'c_call' and function.__name__ in _QUERYING:
-                receiver = function.__self__
-                is_used |= receiver is given or getattr(receiver, 'connection', None) is given
+            # A function of C, such as `map`, calls its argument unseen.
+            is_used = is_used or self._queries(function, first) or self._queries(first, None)
 
-        previous = sys.getprofile()
-        sys.setprofile(watch)
         try:
-            yield
+            with watching_calls(watch):
+                yield
         finally:
-            sys.setprofile(previous)
             if is_used:
                 raise bad_database(_USES_GIVEN)
+
+    def _queries(self, function: Any, first: object) -> bool:
+        """Whether a call with this first argument queries the connection, or one of its cursors."""
+        kind = type(function)
+        if kind is partial:
+            return self._queries(function.func, function.args[0] if function.args else first)
+        if kind is BuiltinMethodType or kind is MethodDescriptorType:
+            if function.__name__ not in _QUERYING:
+                return False
+            first = getattr(function, '__self__', first)
+        elif kind is not operator.methodcaller:
+            return False
+        return first is self._given or (isinstance(first, sqlite3.Cursor) and first.connection is self._given)
+
+
+def _no_uses() -> None:
+    pass

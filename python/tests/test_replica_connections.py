@@ -7,6 +7,7 @@ import unittest
 from contextlib import closing, suppress
 from functools import partial
 from importlib.util import find_spec
+from operator import methodcaller
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -67,10 +68,17 @@ class Connections(ReplicaCase):
     def test_an_outer_query_is_refused_even_without_rows_on_an_earlier_cursor_and_in_a_backlog(self) -> None:
         for count in 1, 200:
             db = self.open(f'{self.file}{count}')
-            for execute in db.execute, db.cursor().execute, partial(db.execute):
+            for execute in (
+                db.execute,
+                db.cursor().execute,
+                partial(db.execute),
+                partial(sqlite3.Connection.execute, db),
+                lambda sql, db=db: methodcaller('execute', sql)(db),
+                lambda sql, db=db: next(map(db.execute, [sql])),
+            ):
 
                 def apply(own: sqlite3.Connection, entry: Entry, execute: Any = execute, count: int = count) -> object:
-                    return append(own, entry) == count and execute('SELECT 1 FROM lines').fetchall()
+                    return append(own, entry) == count and [*execute('SELECT 1 FROM lines')]
 
                 with self.assertLogs('diseq'), self.start(Log('a ' * count), db, apply=apply) as replica:
                     self.assertIn('use their argument db', str(self.assert_fails('bad-database', replica.caught_up)))
