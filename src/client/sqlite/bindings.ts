@@ -1,7 +1,7 @@
 // Makes JavaScript's drivers bind parameters as Python's does. By themselves they bind every number as REAL, and differ
 // on undefined, booleans and empty byte arrays.
 import { isPlainObject } from './outcomes.ts'
-import type { SqliteDatabase } from './ports.ts'
+import type { SqliteDatabase, SqliteStatement } from './ports.ts'
 import type { ReusedWrites, Statement } from './reused-writes.ts'
 
 type Method = (...values: unknown[]) => unknown
@@ -69,6 +69,24 @@ export function withPortableBindings<Db extends SqliteDatabase>(
       return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
     },
   })
+}
+
+/** Runs synchronous work while every statement of the driver converts its parameters. No driver lists the statements that
+ *  a connection has prepared earlier, so only their prototype reaches them. */
+export function withAllStatementsPortable<T>(sample: SqliteStatement, work: () => T): T {
+  const prototype = Object.getPrototypeOf(sample) as Record<string, Method>
+  const originals = bindingMethods.flatMap((name) =>
+    prototype[name] ? [[name, prototype[name]] as const] : [],
+  )
+  for (const [name, method] of originals)
+    prototype[name] = function (this: unknown, ...values) {
+      return method.apply(this, values.map(parameterOf))
+    }
+  try {
+    return work()
+  } finally {
+    Object.assign(prototype, Object.fromEntries(originals))
+  }
 }
 
 /** Converting its parameters would silently change the results of earlier releases. */

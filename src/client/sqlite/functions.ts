@@ -59,7 +59,9 @@ function timeWithoutClock(scratch: Sql, name: string, values: SqliteValue[]): un
       `CREATE TABLE ${table} (${['id INTEGER PRIMARY KEY', ...columns]}, result AS (${name}(${columns})))`,
     )
   try {
-    scratch.prepared(`REPLACE INTO ${table} VALUES (${[1, ...values.map(() => '?')]})`).run(...values)
+    // While the rules run, a whole number may be bound as INTEGER.
+    const parameters = values.map((value) => (typeof value === 'number' ? 'CAST(? AS REAL)' : '?'))
+    scratch.prepared(`REPLACE INTO ${table} VALUES (${[1, ...parameters]})`).run(...values)
     const row = scratch.row(`SELECT result, typeof(result) AS type FROM ${table}`)
     return row?.type === 'integer' ? BigInt(Number(row.result)) : row?.result
   } catch (error) {

@@ -2,7 +2,7 @@
 // python/diseq/_replica_rules.py is its counterpart.
 import type { Entry } from '../connect/index.ts'
 import { consumedOf, textProperty } from '../connect/messages.ts'
-import { withPortableBindings } from './bindings.ts'
+import { withAllStatementsPortable, withPortableBindings } from './bindings.ts'
 import { badDatabase, missingOwner, ReplicaError } from './errors.ts'
 import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
@@ -32,10 +32,12 @@ export class Rules {
   readonly #program: Program
   readonly #strictness: Strictness
   readonly #view: SqliteDatabase
+  readonly #convertsAll: boolean
   readonly #writes = new ReusedWrites()
   /** The database's version, during `run`. */
   #version = 0
   #hasDeniedWrite = false
+  #isConverting = false
 
   /** @param isShared whether the program has the connection itself. */
   constructor(sql: Sql, program: Program, isShared: boolean) {
@@ -52,14 +54,15 @@ export class Rules {
     // A program that has the connection can change the schema unnoticed.
     this.#view = withPortableBindings(sql.db, { onSql, onError }, isShared ? undefined : this.#writes)
     // The rules may bypass their argument, as an ORM does. The logs of earlier applications depend on the driver's way.
-    if (isShared && program.firstVersion > 0) sql.db.prepare = this.#view.prepare
+    this.#convertsAll = isShared && program.firstVersion > 0
+    if (this.#convertsAll) sql.db.prepare = this.#view.prepare
   }
 
   /** Runs work that calls `init` or `outcomeOf`, in an open transaction. */
   run(work: () => void): void {
     this.requireKnown()
     this.#writes.clear()
-    this.#strictness.guard(work)
+    this.#strictness.guard(() => this.#withBindings(work))
   }
 
   /** Checks the database as another process, or a rollback, has left it. @throws as `check` */
@@ -115,7 +118,7 @@ export class Rules {
   }
 
   ownerOf(sender: string): string | null {
-    const owner = this.#program.owner?.(this.#view, sender) ?? null
+    const owner = this.#withBindings(() => this.#program.owner?.(this.#view, sender)) ?? null
     if (owner === null || (typeof owner === 'string' && !owner.includes('\0'))) return owner
     throw new TypeError('owner must return a string without NUL, or nothing for an unknown sender')
   }
@@ -134,6 +137,16 @@ export class Rules {
       this.#sql.db.exec('PRAGMA query_only = OFF')
     }
     throw new ReplicaError('outdated', missingOwner('every member, even one that only reads,').message)
+  }
+
+  #withBindings<T>(work: () => T): T {
+    if (!this.#convertsAll || this.#isConverting) return work()
+    this.#isConverting = true
+    try {
+      return withAllStatementsPortable(this.#sql.prepared('SELECT 1'), work)
+    } finally {
+      this.#isConverting = false
+    }
   }
 
   #apply(entry: Entry, content: Uint8Array): string {

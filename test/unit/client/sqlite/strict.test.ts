@@ -117,8 +117,12 @@ test("the connection of open binds as the rules' argument does, unless old logs 
   ] as const) {
     const file = join(tempDir(t), 'app.sqlite')
     const own = new DatabaseSync(file)
-    const apply = () => own.prepare('SELECT ? / 100 AS euros').get(1_950)?.euros
-    assert.equal(await run(open(t, '', file), { open: () => own, apply, strict }), expected)
+    const prepare = (db: DatabaseSync) => db.prepare('SELECT ? / 100 AS euros')
+    const earlier = prepare(own)
+    const apply = () => [earlier, prepare(own)].map((each) => each.get(1_950)?.euros)
+    const db = open(t, '', file)
+    assert.deepEqual(await run(db, { open: () => own, apply, strict }), [expected, expected])
+    assert.equal(prepare(db).get(1_950)?.euros, 19.5)
   }
 })
 
