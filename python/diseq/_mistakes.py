@@ -24,7 +24,7 @@ def check(given: object, genesis_hash: str | None) -> bool:
     """Raises TypeError or ValueError for what must not be sent. Returns False if a signature needs the chain's hash."""
     message = require_message(given)
     if _BLOB_NAMESPACE.fullmatch(message.namespace or ''):
-        _warn_of_spelling(message.namespace or '')
+        _check_spelling(message.namespace or '')
     if _ENCODED_TAG.match(message.data):
         raise ValueError(f"a signed message's data is encoded as text, {_RESTORE}")
     if not message.data.startswith(ENVELOPE_TAG):
@@ -52,9 +52,15 @@ def mark_intact(signed: Message, genesis_hash: str) -> Message:
     return signed
 
 
-def _warn_of_spelling(name: str) -> None:
+def _check_spelling(name: str) -> None:
     global _has_warned
     digits = base64.b64decode(name).hex() if name.endswith('=') else name.lower()
-    if name != (right := f'0x{digits[-20:]:0>58}') and not _has_warned:
-        _has_warned, advice = True, f'if a rollup is to read them, write it as {right}'
-        logging.getLogger('diseq').warning('%s', f'messages in the namespace {name} are not blobs; {advice}')
+    if name == (right := f'0x{digits[-20:]:0>58}'):
+        return
+    sentence = f'messages in the namespace {name} are not blobs; if a rollup is to read them, write it as {right}'
+    # Twenty digits alone may as well be an order's number.
+    if len(name) > 20:
+        raise ValueError(sentence)
+    if not _has_warned:
+        _has_warned = True
+        logging.getLogger('diseq').warning('%s', sentence)

@@ -60,12 +60,15 @@ class Mistakes(unittest.TestCase):
             self.client.send(Message.from_text(SIGNED.to_text()))
         self.assertEqual(self.node.stored, [SIGNED.data])
 
-    def test_a_celestia_namespace_in_another_spelling_gets_one_warning(self) -> None:
-        for at, name in enumerate(NAMESPACES['misspelled']):
-            with mock.patch.object(_mistakes, '_has_warned', False), self.assertLogs('diseq') as logs:
-                self.client.send_many(Message(f'{text}{at}', name) for text in 'ab')
-            [warning] = logs.output
-            self.assertRegex(warning, f'write it as {NAMESPACES["right"]}$')
+    def test_a_celestia_namespace_in_another_spelling_is_refused(self) -> None:
+        for name in NAMESPACES['misspelled']:
+            self.assert_refused(self.client, Message('a', name), f'write it as {NAMESPACES["right"]}$')
+
+    def test_one_that_may_be_an_ordinary_name_gets_one_warning(self) -> None:
+        with mock.patch.object(_mistakes, '_has_warned', False), self.assertLogs('diseq') as logs:
+            self.client.send_many(Message(text, NAMESPACES['ambiguous']) for text in 'ab')
+        [warning] = logs.output
+        self.assertRegex(warning, f'write it as {NAMESPACES["right"]}$')
 
     def test_other_namespaces_get_none(self) -> None:
         with mock.patch.object(_mistakes, '_has_warned', False), self.assertNoLogs('diseq'):

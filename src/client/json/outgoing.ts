@@ -65,7 +65,7 @@ export function checkMessage(message: OutgoingMessage, options?: object): void {
   const hasItsId = checkSigned(row)
   for (const name in row)
     if (!fields.includes(name) && name !== 'opensAt' && !(name === 'id' && hasItsId)) checkField(row, name)
-  if (blobNamespace.test(namespace ?? '')) warnOfBlobNamespace(namespace as string)
+  if (blobNamespace.test(namespace ?? '')) checkBlobNamespace(namespace as string)
 }
 
 /** Checks a message that goes out as it is, and not as the content of another. Nodes accept a damaged signed message, but
@@ -202,12 +202,13 @@ function isNearMiss(name: string, field: string): boolean {
   return editDistance(plain, field.toLowerCase()) <= (field.length >= 9 ? 2 : field.length >= 5 ? 1 : 0)
 }
 
-function warnOfBlobNamespace(namespace: string): void {
+/** @throws RangeError for a Celestia namespace that is not written as rollups read it. */
+function checkBlobNamespace(namespace: string): void {
   const hex = namespace.endsWith('=') ? bytesToHex(fromBase64(namespace)) : namespace.toLowerCase()
   const right = `0x${hex.slice(-20).padStart(58, '0')}`
-  if (namespace !== right)
-    warnOnce(
-      `messages in the namespace ${namespace} are not blobs; if a rollup is to read them, write it as ${right}`,
-      'blob namespace',
-    )
+  if (namespace === right) return
+  const sentence = `messages in the namespace ${namespace} are not blobs; if a rollup is to read them, write it as ${right}`
+  // Twenty digits alone may as well be an order's number.
+  if (namespace.length > 20) throw new RangeError(sentence)
+  warnOnce(sentence, 'blob namespace')
 }

@@ -79,18 +79,18 @@ test("a connection's options suit the other clients", async () => {
   assert.doesNotThrow(() => new NamespaceSequencer({ ...options, namespace: 'a' }))
 })
 
-test('a Celestia namespace in another spelling gets one warning, which has the right one', () => {
+test('a Celestia namespace in another spelling is refused with the right one, unless it may be a name', () => {
   const program = `
+    import assert from 'node:assert/strict'
     import { readFileSync } from 'node:fs'
     import { checkMessage } from ${urlOf('src/client/json/outgoing.ts')}
-    import { BoundedSet } from ${urlOf('src/util/bounded-set.ts')}
-    const { right, misspelled, others } = JSON.parse(readFileSync(new URL(${urlOf('test/vectors/blob-namespaces.json')})))
+    const { right, misspelled, ambiguous, others } = JSON.parse(readFileSync(new URL(${urlOf('test/vectors/blob-namespaces.json')})))
     const send = (namespace) => checkMessage({ namespace, data: Uint8Array.of(1) })
     console.warn = (line) => console.log(line.endsWith('write it as ' + right))
-    for (const namespace of [right, ...others, ...misspelled]) send(namespace)
-    console.log('as if each were the first')
-    BoundedSet.prototype.has = () => false
-    for (const namespace of [right, ...others, ...misspelled]) send(namespace)`
+    for (const namespace of misspelled) assert.throws(() => send(namespace), new RegExp('^RangeError: .* write it as ' + right))
+    for (const namespace of [right, ...others]) send(namespace)
+    console.log('no warning so far')
+    for (const _ of [1, 2]) send(ambiguous)`
   const out = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
-  assert.equal(out, `true\nas if each were the first\n${'true\n'.repeat(7)}`)
+  assert.equal(out, 'no warning so far\ntrue\n')
 })
