@@ -176,8 +176,9 @@
 # disruption budget then counts only validators that vote. (DISEQ_VALIDATOR_NAME)
 #validatorName: ""
 
-# Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every
-# validator set change. It cannot attest pruned blocks (docs/guides/ethereum.md). (DISEQ_ATTEST)
+# What this validator signs for Ethereum contracts. blocks: final blocks on request, and every validator set
+# change. on: also the ranges that an inbox needs, which requires history: all (docs/guides/ethereum.md).
+# (DISEQ_ATTEST)
 #attest: off
 
 # Whether this validator releases its key shares of sealed messages after their deadline

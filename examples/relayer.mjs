@@ -49,7 +49,7 @@ const ethereum = createWalletClient({ account, transport: http(values.rpc) }).ex
 const nodes = withTokens(values.node)
 const statuses = await statusesOfNodes()
 const [{ finalHeight: lastHeight, eraBlocks, genesisHash }] = statuses
-// On a chain with eras any validator may prune, and then keeps little more than one era.
+// On a chain with eras a new validator may have skipped all but the last era.
 const allowedLag = maxLag ?? (eraBlocks ? eraBlocks / 2 : Infinity)
 
 const inbox = { abi: orderedInbox.abi, address: values.inbox ?? (await deploy()) }
@@ -109,7 +109,7 @@ async function attest(range) {
     const parts = [
       `Only ${power} of the required ${threshold} voting power attested blocks ${batch.from} to ${batch.to}`,
       ...silent.map((index) => `${nameOf(index)} did not respond`),
-      ...declined.map((index) => `${nameOf(index)} has pruned them, is behind, or does not attest`),
+      ...declined.map((index) => `${nameOf(index)} has pruned them, is behind, or lacks "attest: on"`),
     ]
     return { problem: `${parts.join('; ')}.` }
   } catch (error) {

@@ -261,6 +261,12 @@ function checkTogether(config: NodeConfig): NodeConfig {
       `viewTimeoutCapMs (${viewTimeoutCapMs}) must be at least viewTimeoutMs (${viewTimeoutMs})`,
     )
   }
+  // A node cannot know how far an inbox has come, so any block that it deletes may be the next one that an inbox needs.
+  if (config.attest === 'on' && config.history !== 'all')
+    throw new HomeError(
+      'wrong-config',
+      'attest: on needs history: all, because pruning would strand an inbox on Ethereum for good; set "history: all", or "attest: blocks" if no inbox depends on this validator',
+    )
   return config
 }
 

@@ -208,9 +208,9 @@ const options = {
       'While the chain has a validator of this name, /health/ready fails unless this node signs for it. A disruption budget then counts only validators that vote.',
     isPerNode: true,
   }),
-  attest: option(oneOf(['off', 'on']), 'off', signing, {
+  attest: option(oneOf(['off', 'blocks', 'on']), 'off', signing, {
     description:
-      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change. It cannot attest pruned blocks (docs/guides/ethereum.md).',
+      'What this validator signs for Ethereum contracts. blocks: final blocks on request, and every validator set change. on: also the ranges that an inbox needs, which requires history: all (docs/guides/ethereum.md).',
   }),
   answerSealed: option(oneOf(['off', 'on']), 'on', signing, {
     description:

@@ -55,6 +55,8 @@ export interface ReplicaOptions {
   readonly signing: AnySigning | undefined
   /** Undefined if the node does not sign for contracts on Ethereum. */
   readonly attestingKey?: AttestingKey | undefined
+  /** Whether it signs nothing for an inbox, because it may prune the blocks that follow. */
+  readonly declinesRanges?: boolean | undefined
   readonly retiredKeys?: readonly FormerAttester[] | undefined
   /** Persists the lists of validators that sign for Ethereum. By default the lists are kept in memory only. */
   readonly attesterStore?: AttesterStore

@@ -116,6 +116,7 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
     store,
     keys,
     attestingKey,
+    declinesRanges: options.declinesRanges,
     retiredKeys: options.retiredKeys,
     attesterStore,
     verifySigned,

@@ -81,7 +81,7 @@ async function setUp(t: TestContext) {
     chainId: 'harbour--closed',
     powers: [3, 1],
     protocol: 4,
-    config: { attest: 'on', history: 'eras', trieThread: 'never' },
+    config: { attest: 'blocks', history: 'eras', trieThread: 'never' },
     environment: () => ({ NODE_OPTIONS: importShortEras }),
   })
   for (const node of network.nodes) {
@@ -104,6 +104,13 @@ async function setUp(t: TestContext) {
   await send('anna/other')
   await enableEras(network, new Operators(t))
   await pruneBeyond(1)
+  const restart = async (...flags: string[]) => {
+    for (const node of network.nodes) {
+      await node.stop()
+      await node.start(...flags)
+    }
+    for (const { url } of network.nodes) await waitForReady(url)
+  }
   const common = [importShortEras, 'relayer.mjs', '--rpc', ethereum.url, '--namespace', 'anna/rollup']
   common.push('--genesis', homePaths(network.node(0).home).genesis)
   const access = [...nodes.toReversed().flatMap(({ url }) => ['--node', url]), '--token-file', 'tokens']
@@ -123,11 +130,12 @@ async function setUp(t: TestContext) {
     relayer.process.kill('SIGKILL')
     await relayer.ended
   }
-  return { ethereum, network, client, send, pruneBeyond, run, untilPending, killWhenPending }
+  return { ethereum, network, client, send, pruneBeyond, restart, run, untilPending, killWhenPending }
 }
 
 test('the relayer', async (t) => {
-  const { ethereum, network, client, send, pruneBeyond, run, untilPending, killWhenPending } = await setUp(t)
+  const { ethereum, network, client, send, pruneBeyond, restart, run, untilPending, killWhenPending } =
+    await setUp(t)
   let inbox: string[] = []
   const relay = async (args: string[], paidCount: number, messageCount: number, env = {}) => {
     const result = await run([...inbox, ...args], env)
@@ -143,7 +151,8 @@ test('the relayer', async (t) => {
   }
 
   await t.test('deploys at a block that is kept, and each contract once although it is killed', async () => {
-    assert.match(network.node(0).troubles.join(), /attest is on, but this node prunes/)
+    await refuse([], /lacks "attest: on"/)
+    await restart('--attest', 'on', '--history', 'all')
     await send()
     await refuse(['--from', '1'], /Block 1 is pruned: .* quorum of validators/)
     await ethereum.call('evm_setAutomine', false)
@@ -230,6 +239,7 @@ test('the relayer', async (t) => {
   })
 
   await t.test("says that the inbox's next block is pruned", async () => {
+    await restart()
     await pruneBeyond((await client.status()).finalHeight + 1)
     await refuse([], /Block \d+ is pruned/)
   })

@@ -173,5 +173,7 @@ function printInbox(lightClient: string, namespace: string, options: Given): voi
   const values = inboxConstructorData({ lightClient, namespace, from: options.height ?? 1 })
   print({ data: creationOf('OrderedInbox', values) }, options)
   if (options.height === undefined && options.json !== true)
-    options.terminal.note('The inbox starts at block 1. If validators prune, pass a --height that they keep.')
+    options.terminal.note(
+      'The inbox starts at block 1. If validators have pruned, pass a --height that they keep.',
+    )
 }

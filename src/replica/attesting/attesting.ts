@@ -130,6 +130,7 @@ export class Attesting {
   }
 
   async #own(subject: AttestSubject): Promise<AttestReply> {
+    if (subject.kind === 'batch' && this.#options.declinesRanges) return this.#replyWith(undefined)
     const statement = this.#options.attestingKey && (await this.#statementOf(subject))
     return this.#replyWith(statement && (await this.#signatures.sign(statement)))
   }

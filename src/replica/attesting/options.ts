@@ -16,6 +16,8 @@ export interface AttestingOptions {
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */
   readonly attestingKey?: AttestingKey | undefined
+  /** Whether it signs nothing for an inbox, because it may prune the blocks that follow. */
+  readonly declinesRanges?: boolean | undefined
   readonly retiredKeys?: readonly FormerAttester[] | undefined
   readonly attesterStore?: AttesterStore | undefined
   readonly verifySigned: VerifySigned

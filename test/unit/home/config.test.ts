@@ -295,6 +295,16 @@ test('a cap below the first timeout is refused', () => {
   )
 })
 
+test('a validator that attests for an inbox cannot prune', (t) => {
+  const load = (attest: string, history: string) =>
+    loadConfig({ home: tempDir(t), flags: { attest, history }, env: {} })
+  for (const history of ['eras', '30d']) {
+    assert.throws(() => load('on', history), /set "history: all", or "attest: blocks"/)
+    assert.equal(load('blocks', history).attest, 'blocks')
+  }
+  assert.equal(load('on', 'all').attest, 'on')
+})
+
 test('names in the environment and of flags follow from the keys, and all are different', () => {
   assert.equal(environmentNameOf('internalHttp'), 'DISEQ_INTERNAL_HTTP')
   assert.equal(flagNameOf('viewTimeoutCapMs'), '--view-timeout-cap-ms')

@@ -65,6 +65,17 @@ test('nodes that do not attest, are no validators, stand before a fork or miss t
   )
 })
 
+test('a validator that may prune signs blocks and lists, but no range', async () => {
+  const world = await AttestingWorld.create()
+  await world.start([0], { declinesRanges: true })
+  await world.start([1, 2, 3])
+  await world.pass()
+  for (const request of [block(1), { kind: 'attesters', height: 1, cards: [] } as const])
+    assert.deepEqual(signersOf(await world.answerOf(0, request)), [0])
+  const reply = await world.result(world.node(0).all(batch(1, 1)))
+  assert.deepEqual([reply?.attestations.map(({ validator }) => validator), reply?.declined], [[1, 2, 3], [0]])
+})
+
 test('new signatures come 20 a second at most, and known ones at once', async () => {
   const world = await AttestingWorld.create()
   while (world.height < 10) await world.addBlock()
