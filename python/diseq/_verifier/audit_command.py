@@ -41,6 +41,7 @@ def run_audit(arguments):
     # Nothing is printed before the whole export has been checked, and it may not fit in memory.
     with SpooledTemporaryFile(2**20, 'w+', encoding='utf-8') as lines:
         for path in options.exports:
+            audit.begin_export()
             with open_text(path) as file:
                 for number, line in enumerate(iter(lambda: file.readline(MAX_CHARACTERS + 1), ''), 1):
                     with naming('line %d' % number):

@@ -96,3 +96,42 @@ test('an audit takes any mix of both proofs, but no gap and no jump over its che
   const alone = await runProgram(t, 'python3', [pythonVerifier, genesis, file('proof', spans(256, 512))])
   assert.match(alone.err, /other-type: check a span proof with "audit"/)
 })
+
+test('an audit takes exports that overlap, as those of consecutive periods do, and lists each entry once', {
+  skip,
+}, async (t) => {
+  const spans = (from: number, to: number, chain = real) => ({
+    ...chain.prove('log', from, to),
+    sets: chain.links(),
+  })
+  const audit = (earlier: object, ...later: object[]) =>
+    python(t, 'audit', '--json', file('earlier', earlier), file('later', ...later))
+  const expected = real.contents('log', 1, 640).flatMap(({ height, messages }) => messages.map(() => height))
+  // The last case jumps over the end of the earlier export.
+  for (const [end, ...later] of [
+    [260, spans(259, 640)],
+    [260, spans(250, 259), spans(260, 640)],
+    [257, spans(256, 640)],
+  ] as const) {
+    const { lines, err } = await audit(spans(1, end), ...later)
+    assert.match(err, /^OK: nothing is missing from block 1 to block 640 /)
+    assert.deepEqual(
+      lines.map(({ height }) => height),
+      expected,
+    )
+  }
+  const adding = new SpanChain({
+    ...spanHistory,
+    namesAt: (height) => (height === 257 ? ['log'] : spanHistory.namesAt(height)),
+  })
+  for (const [earlier, later, cause] of [
+    [spans(1, 271, forged), spans(270, 640), /broken-link: block 271 differs/],
+    [spans(1, 273, forged), spans(272, 640), /broken-link: block 273 differs/],
+    [spans(1, 257, adding), spans(256, 640), /broken-link: block 257 differs/],
+    [spans(1, 265), spans(256, 640), /jumps over block 265, .* --from 266/],
+  ] as const) {
+    const refused = await audit(earlier, later)
+    assert.match(refused.err, cause)
+    assert.deepEqual([refused.code, refused.out], [1, ''])
+  }
+})
