@@ -31,7 +31,7 @@ test('keys that contracts and sealed messages need', async (t) => {
   const auction = ['--genesis', homePaths(anna.home).genesis, '--namespace', 'lot', '--opens-at', opensAt]
   await succeeds('send', ...auction, '--wait', '--node', anna.url, '135')
 
-  await t.test('a validator is added only once it attests, but a removal is not refused', async () => {
+  await t.test('a validator is added only once it is seen to attest', async () => {
     const notes: string[] = []
     const note = (line: string) => void notes.push(line)
     const terminal = { env: {}, note, print: note, progress: note } as Terminal
@@ -42,17 +42,18 @@ test('keys that contracts and sealed messages need', async (t) => {
       )
     }
     const adding = ['--add', `${await operators.recordOf(ben)}=3`]
-    await waitOn(await operators.propose(anna, ...adding, '--remove', anna.name))
-    assert.match(notes.splice(0).join(), /Waiting for "attest: on".*Warning: submitting although node1/)
+    const replacement = await operators.propose(anna, ...adding, '--remove', anna.name)
+    await assert.rejects(waitOn(replacement), /node1 does not attest/)
     const request = await operators.propose(anna, ...adding)
     await assert.rejects(waitOn(request), /node1 does not attest/)
     await waitOn(request, [ben.name])
-    // Its claim has not arrived yet.
+    // Its claim has not arrived yet, or it is connected only to others.
     const own = await askOwnNode(anna.url)
-    const peers = (await own.client.peers()).map((peer) => ({ ...peer, attests: undefined }))
-    t.mock.method(own.client, 'peers', async () => peers)
-    const waiting = waitForAttesters({ file: readRequest(request), own, terminal }, 1)
-    await assert.rejects(waiting, /node1 does not attest/)
+    for (const peers of [(await own.client.peers()).map((peer) => ({ ...peer, attests: undefined })), []]) {
+      own.client.peers = async () => peers
+      const waiting = waitForAttesters({ file: readRequest(request), own, terminal }, 1)
+      await assert.rejects(waiting, /node1 does not attest/)
+    }
 
     const ready = await diseq(['validators', 'ready', request, '--home', ben.home, '--node', ben.url])
     const files = [...(await operators.sign(request, [anna])), operators.file('ready.json', ready.out)]
@@ -68,6 +69,7 @@ test('keys that contracts and sealed messages need', async (t) => {
   })
 
   await t.test('a rotated key opens its messages, is backed up, and may then be deleted', async () => {
+    await waitFor('Ben knows that he is a validator', async () => (await statusOf(ben)).validator !== null)
     const record = await diseq(['keys', '--rotate', '--name', anna.name, '--home', anna.home])
     const request = await operators.propose(
       ben,

@@ -22,8 +22,8 @@ interface Options {
 
 const pollMs = 500
 
-/** A request that removes a validator goes ahead after the wait, because it may be shutting out a thief.
- *  @throws Failure if any other request's incoming validators still do not attest. */
+/** A validator counts as attesting only if this node sees it say so: a confirmation does not show that.
+ *  @throws Failure if one still does not. */
 export async function waitForAttesters(options: Options, waitMaxMs = 60_000): Promise<void> {
   const { file, own, without = [], terminal } = options
   const { validators } = file.request
@@ -31,9 +31,8 @@ export async function waitForAttesters(options: Options, waitMaxMs = 60_000): Pr
   const incoming = incomingOf(own.set, file.request).filter(({ index }) => !exempt.includes(index))
   if (incoming.length === 0) return
   const nodes = await nodesAround(own)
-  // A peer's claim arrives a moment after it has connected.
   let missing = incoming.filter(({ validator }) =>
-    nodes.some(({ peerId, attests }) => peerId === validator.peerId && attests !== true),
+    nodes.every(({ peerId, attests }) => peerId !== validator.peerId || attests !== true),
   )
   if (missing.length === 0 || !attestsAsQuorum(own, { nodes, kept: await keptLists(own, nodes) })) return
   const who = () =>
@@ -50,13 +49,8 @@ export async function waitForAttesters(options: Options, waitMaxMs = 60_000): Pr
     missing = missing.filter(({ validator }) => claims.get(validator.peerId) !== true)
     if (missing.length === 0) return
   }
-  const removes = own.set.validators.some(({ power }, index) => power > 0 && !validators[index]?.power)
-  if (!removes)
-    throw new Failure(
-      `the node of ${who()} does not attest, which could strand Ethereum contracts; set "attest: on" there, restart it and submit again, or list it in --without if no contract follows this chain`,
-    )
-  terminal.note(
-    `Warning: submitting although ${who()} does not attest, because the request removes a validator. See "When the validators change" in docs/guides/ethereum.md.`,
+  throw new Failure(
+    `the node of ${who()} does not attest, or this node is not connected to it, so the change could strand Ethereum contracts; set "attest: on" there, restart it, and submit again at a node that is connected to it. If no contract follows this chain, list it in --without`,
   )
 }
 
