@@ -1,9 +1,11 @@
 // Which keys a denylist denies (protocol C11 and C12). The commands and the node judge by these rules, which depend only on the
 // list, on the validator sets and on what validators announce.
-import { companySuffix } from '../accounts/index.ts'
+import { companySuffix, splitEntry } from '../accounts/index.ts'
 import type { PeerId, Validator } from '../types/index.ts'
 
 type NamedKey = Pick<Validator, 'name' | 'peerId'>
+/** `Succession.operators`, which links no keys across sets that the node lacks. */
+type Operators = ReadonlyMap<PeerId, { readonly validator: NamedKey }>
 
 /** Whom a change gives voting power, or more of it, and whom it removes. */
 export interface PowerChange {
@@ -17,11 +19,11 @@ export interface DeniedCompany {
   readonly keys: readonly PeerId[]
 }
 
-/** @param operators `Succession.operators`, which links no keys across sets that the node lacks. */
-export function deniedCompaniesOf(
+/** The companies that a denylist names, and all the keys that it denies. */
+export function deniedBy(
   denylist: readonly string[],
-  operators: ReadonlyMap<PeerId, { readonly validator: NamedKey }>,
-): DeniedCompany[] {
+  operators: Operators,
+): { readonly keys: PeerId[]; readonly companies: DeniedCompany[] } {
   const named = denylist.flatMap((entry) =>
     entry.endsWith(companySuffix) ? (entry.slice(0, -companySuffix.length) as PeerId) : [],
   )
@@ -30,10 +32,12 @@ export function deniedCompaniesOf(
     new Set([...(named.length > 0 ? operators.keys() : []), ...named]),
     latestOf,
   )
-  return [...new Set(named.map(latestOf))].map((latest) => ({
+  const companies = [...new Set(named.map(latestOf))].map((latest) => ({
     name: operators.get(latest)?.validator.name ?? '',
     keys: keysByLatest.get(latest) ?? [],
   }))
+  const listed = denylist.map((entry) => splitEntry(entry).peer)
+  return { keys: [...listed, ...companies.flatMap(({ keys }) => keys)], companies }
 }
 
 /** The denylist without the denial of these companies. Keys that are denied by id stay.
@@ -53,7 +57,7 @@ export function withoutCompanies(
 export function adoptedAmong(announced: readonly Validator[], sparePower: number): PeerId[] {
   let leftPower = sparePower
   return announced.flatMap(({ peerId, power }) => {
-    if (power > leftPower) return []
+    if (power > 0 && power > leftPower) return []
     leftPower -= power
     return peerId
   })
@@ -62,7 +66,18 @@ export function adoptedAmong(announced: readonly Validator[], sparePower: number
 /** What release 0.9.0 recorded: by the peer id of a denied validator, its incoming keys in the requests that were open at its
  *  denial. Anyone's key can be among them, so an entry denies a key only once a change gives it to that validator's company. The
  *  key of one of the company's nodes is written as `KEY@COMPANY`. */
-export type Denials = Readonly<Record<string, readonly string[]>>
+export type RecordedKeys = Readonly<Record<string, readonly string[]>>
+
+/** The recorded keys that a change gives to the company for which they were recorded. */
+export function recordedKeysIn(change: PowerChange, recorded: RecordedKeys, operators: Operators): PeerId[] {
+  return Object.entries(recorded).flatMap(([company, entries]) => {
+    const name = operators.get(company as PeerId)?.validator.name ?? ''
+    const ownerOf = (peer: PeerId) => (entries.includes(`${peer}@${company}`) ? (company as PeerId) : null)
+    return companyKeysIn(change, { name, peerId: company }, ownerOf)
+      .map(({ peerId }) => peerId)
+      .filter((key) => entries.some((entry) => splitEntry(entry).peer === key))
+  })
+}
 
 /** A key is the company's if the change gives it power under the company's name or in its place, or if it belongs to one of the
  *  company's nodes. Signatures are no evidence, because the company can withhold its own.

@@ -2,7 +2,7 @@
 // (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Accounts } from '../accounts/index.ts'
-import type { Denials, PowerChange } from '../membership/denials.ts'
+import type { PowerChange, RecordedKeys } from '../membership/denials.ts'
 import type { Succession } from '../membership/succession.ts'
 import type { Answers, Frame, PeerStatus } from '../codec/index.ts'
 import type {
@@ -156,13 +156,14 @@ export interface PeerPolicy {
   readonly isClosed?: boolean
   /** Peer ids, each of which may be followed by `@` and its owner. */
   readonly allowlist?: readonly string[]
-  /** The incoming validators of the open change requests that this node's validator has signed (protocol C10). */
-  readonly incoming?: () => readonly PeerId[]
+  /** The open change requests that this node's validator has signed, and their incoming validators (protocol C10). */
+  readonly incoming?: {
+    readonly requests: readonly PowerChange[]
+    readonly open: ReadonlyMap<PeerId, unknown>
+  }
   /** Ids of peers that are refused, whatever else would admit them. */
   readonly denylist?: readonly string[]
-  /** The keys that denials cover, and the open requests that this node's validator has signed (protocol C12). */
-  readonly denials?: Denials
-  readonly signed?: () => readonly PowerChange[]
+  readonly recordedKeys?: RecordedKeys
   /** Keeps the denials that validators have announced across a restart (protocol C11). */
   readonly announcements?: { readonly saved: Announcements; save(announcements: Announcements): void }
   /** Multiaddrs with `/p2p/<id>`. */

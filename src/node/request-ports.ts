@@ -50,7 +50,7 @@ function followRequests(home: OpenHome, chain: OpenChain): ChangeRequests {
     nowMs: Date.now,
     elapsedMs: () => performance.now(),
     sleep: (ms, signal) => sleep(ms, undefined, { signal }),
-    access: network.access,
+    denials: network.access.denials,
     incoming,
     saved: readSavedRequests(paths.requests),
     save: (saved) => replaceFile(paths.requests, Buffer.from(`${JSON.stringify(saved)}\n`)),

@@ -41,7 +41,10 @@ test('a network becomes permissioned node by node, and replaces a validator thro
   assert.equal(code, 0, err)
   // Dora does not list Ben, so she allows him only as an outgoing validator.
   await waitFor('Ben may stop', async () => (await statusOf(ben)).membership?.mayStop)
-  await network.finalize('through the outgoing validator', ben)
+  const late = [await ben.get('/v1/blocks/1'), await ben.post('/v1/messages', { data: btoa('late') })]
+  for (const { status, text } of late)
+    assert.deepEqual([status, /validator has been removed/.test(text)], [503, true], text)
+  await network.finalize('after the removal', dora)
   assert.ok(!dora.log.some((line) => line.includes('disconnected a former validator')))
   assert.deepEqual(await warningsOf(anna), ['former-validator-allowed'])
   await ben.stop()

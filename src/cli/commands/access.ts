@@ -8,8 +8,10 @@ import { formatText } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 import { askNodeOfHome } from '../home-node.ts'
 import { ownerOption, releaseHeld } from '../owners.ts'
-import { change, type EditOptions, edits } from './access/edits.ts'
+import { allowance } from './access/allow.ts'
+import { type EditOptions, runEdit } from './access/edits.ts'
 import { accessReport } from './access/report.ts'
+import { denial, removal } from './access/revoke.ts'
 import { currentView, type Place, runningView, storedNote } from './access/view.ts'
 
 type Options = CommonOptions & Place
@@ -31,12 +33,21 @@ export function addAccessCommand(program: Command, context: Context): void {
     context.terminal.print(options.json ? JSON.stringify(view) : accessReport(view))
     if (!isRunning) context.terminal.note(storedNote(options.home))
   })
-  for (const [name, edit] of Object.entries(edits)) {
-    const added = command(name, edit.description)
+  const edit = (name: string, editOf: typeof denial, text: string) =>
+    command(name, text)
       .argument('<peers...>', 'peer ids, or names that "diseq access" shows')
-      .action((words: string[], options: EditOptions) => change(edit, words, options, context))
-    if (edit === edits.allow) added.addOption(ownerOption())
-  }
+      .action((words: string[], options: EditOptions) =>
+        runEdit((situation) => editOf(words, situation), options, context),
+      )
+  edit(
+    'deny',
+    denial,
+    "disconnect and refuse peers at once, with the nodes and accounts that they own; a validator's name also denies its later keys, and an id only that key",
+  )
+  edit('allow', allowance, 'take peers off the denylist, or put them on the allowlist').addOption(
+    ownerOption(),
+  )
+  edit('remove', removal, 'take peers off the allowlist')
   command('confirm', 'admit the peers, tokens and anonymous rights of a restored backup')
     .argument('[entries...]', 'peer ids and names of accounts (default: all)')
     .action((words: string[], options: Options) => confirm(words, options, context))

@@ -1,8 +1,7 @@
 // Ends the access of a removed validator's own clients and peers (protocol C13). Its node still receives blocks, to hand over its
 // messages, answer sealed ones and sign attester lists, but nobody else may read those blocks or write through it.
 import type { Accounts } from '../../accounts/index.ts'
-import { isClosedNode } from '../../home/closed.ts'
-import { outgoingGraceMs } from '../../network/index.ts'
+import { type Network, outgoingGraceMs } from '../../network/index.ts'
 import type { ChainReplica } from '../../replica/index.ts'
 import type { Header, TimeMs } from '../../types/index.ts'
 import type { OpenHome } from '../open-home.ts'
@@ -11,11 +10,11 @@ import type { OpenHome } from '../open-home.ts'
 const followerAfterMs = outgoingGraceMs + 60_000
 
 export async function watchOwnRemoval(
-  { sets, store, role, config }: Pick<OpenHome, 'sets' | 'store' | 'role' | 'config'>,
+  { sets, store, role }: Pick<OpenHome, 'sets' | 'store' | 'role'>,
   replica: Pick<ChainReplica, 'onFinal' | 'head'>,
   accounts: Accounts,
+  network: Pick<Network, 'guards'>,
 ): Promise<void> {
-  if (!isClosedNode(config)) return
   const { votingKey } = role.keys
   const lastHeightOfTerm = () => (sets.leftAt(votingKey) ?? Number.POSITIVE_INFINITY) - 1
   const hasLeft = lastHeightOfTerm() <= store.tip.height
@@ -25,8 +24,10 @@ export async function watchOwnRemoval(
   const review = ({ height, time }: Pick<Header, 'height' | 'time'>) => {
     if (height === lastHeightOfTerm()) leftTime = time
     const hasPower = (sets.newest.powers[sets.indexOf(votingKey) ?? -1] ?? 0) > 0
-    const isOutgoing =
+    const isInGrace =
       !hasPower && height >= lastHeightOfTerm() && leftTime !== undefined && time < leftTime + followerAfterMs
+    // Anybody may follow an open network, so a removal takes no right away there.
+    const isOutgoing = isInGrace && network.guards.isPermissioned
     if (isOutgoing === accounts.isOutgoing) return
     accounts.isOutgoing = isOutgoing
     accounts.recheck()

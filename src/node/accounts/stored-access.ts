@@ -65,9 +65,8 @@ export async function storedAccess(home: string): Promise<AccessView> {
     ...{ self, allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
     isPermissionedByAccounts: permissioningOf(settings) === 'by-accounts',
     isClosed: isClosedNode(config),
-    incoming: () => [...incoming.open.keys()],
-    signed: () => incoming.requests,
-    denials: readDenials(paths.denials),
+    incoming,
+    recordedKeys: readDenials(paths.denials),
     announcements: announcedDenials(paths.announcedDenials, { warn: () => undefined }),
   }
   const access = new PeerAccess(policy, sets, Date.now)
@@ -80,7 +79,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const board = new RequestBoard(genesis, set)
   for (const data of readSavedRequests(paths.requests).requests.flatMap(messagesOf)) board.add(data)
   const chain = { set, faultModel: genesis.faultModel, finalHeight: 0, time: Date.now() }
-  const requests = openRequestsOf(board.applicable, incoming.requests, chain, access)
+  const requests = openRequestsOf(board.open, incoming.requests, chain, access.denials)
   const sources = { network, sets, accounts, accessRecord, incoming }
   return accessView({ ...sources, requests, hasAllRequests: false }, chain.time)
 }

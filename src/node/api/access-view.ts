@@ -59,7 +59,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     setNumber: number,
     validators: validators.flatMap(({ name, peerId, power }) => (power > 0 ? { name, peerId } : [])),
     successors: successorsOf(sources),
-    deniedCompanies: network.access.deniedCompanies,
+    deniedCompanies: network.access.denials.companies,
     unowned: unownedEntries(sources),
     restored: restoredEntries(sources),
     requests,
@@ -107,7 +107,7 @@ function successorsOf(sources: Sources): AccessView['successors'] {
 
 function standingOf(
   peer: PeerId,
-  { network: { access }, sets, accounts, incoming, requests }: Sources,
+  { network: { access }, sets, accounts, incoming }: Sources,
 ): Pick<PeerView, 'name' | 'reasons' | 'until'> {
   const { validators } = sets.newest.set
   const { lists } = access
@@ -119,21 +119,14 @@ function standingOf(
     member === undefined ? validators.find(({ peerId }) => peerId === peer) : validators[member]
   if (member !== undefined) reasons.push(validator?.peerId === peer ? 'validator' : 'standby')
   else if (validator !== undefined) reasons.push('former-validator')
-  const isDenied = access.isDenied(peer)
-  if (member !== undefined && !isDenied && access.isUnconfirmed(peer)) reasons.push('unconfirmed')
+  if (member !== undefined && !access.isDenied(peer) && access.isUnconfirmed(peer))
+    reasons.push('unconfirmed')
   if (accounts.peers.has(peer)) reasons.push('account')
   const request = incoming.open.get(peer)
-  // A denial also covers incoming keys that this node has not admitted, and they need a name too. A proposer alone can
-  // give them any name.
-  const named =
-    isDenied && member === undefined
-      ? requests.flatMap((each) => (each.mayHaveQuorum ? each.beneficiaries : []))
-      : []
-  const incomingName = request?.name ?? named.find(({ peerId }) => peerId === peer)?.name
-  if (incomingName !== undefined) reasons.push('incoming')
+  if (request !== undefined) reasons.push('incoming')
   const graceEnd = reasons.join() === 'former-validator' ? access.graceEndOf(peer) : undefined
   return {
-    name: validator?.name || incomingName || accounts.peers.get(peer)?.name || null,
+    name: validator?.name || request?.name || accounts.peers.get(peer)?.name || null,
     reasons,
     until: graceEnd ?? request?.until ?? null,
   }

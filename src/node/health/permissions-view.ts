@@ -21,7 +21,7 @@ export function permissionsStatus({
   network,
   sets,
 }: Sources): Pick<StatusView, 'permissioned' | 'allows' | 'deniedNames'> {
-  const { deniedNames } = network.access
+  const { names: deniedNames } = network.access.denials
   const denials = deniedNames.length > 0 && { deniedNames }
   const permissions = network.permissions()
   if (permissions === undefined) return { permissioned: false, ...denials }
@@ -100,7 +100,7 @@ export function denialWarnings(
 ): WarningView[] {
   const isDenied = (peer: PeerId) => peer !== network.peerId && network.access.isDenied(peer)
   const denied = [...sets.validatorPeers.newest].filter(isDenied)
-  const missed = network.access.missedDenials
+  const { missed } = network.access.denials
   const reasons = [
     missed.length === 0
       ? undefined

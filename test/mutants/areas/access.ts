@@ -19,7 +19,7 @@ export default [
   },
   {
     name: 'undone-denial-joins-allowlist',
-    patch: { file: 'cli/commands/access/edits.ts', from: 'isStopped ? before : undefined', to: 'undefined' },
+    patch: { file: 'cli/commands/access/allow.ts', from: 'isClosed || isStopped', to: 'isClosed' },
     killedBy: 'undoing a denial adds nothing to the allowlist',
   },
   {
@@ -48,11 +48,21 @@ export default [
   {
     name: 'missed-expulsion-admits-new-keys',
     patch: {
-      file: 'network/peers/access.ts',
-      from: '[...this.#companies, ...announced]',
-      to: 'this.#companies',
+      file: 'network/peers/denials.ts',
+      from: '[...companies, ...others.expelled]',
+      to: 'companies',
     },
     killedBy: "a node that has missed a company's denial follows",
+  },
+  {
+    name: 'expelled-validator-returns-by-allowlist',
+    patch: { file: 'network/peers/denials.ts', from: ' || !mayVote(peerId)', to: '' },
+    killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
+  },
+  {
+    name: 'namesake-inherits-unasked',
+    patch: { file: 'cli/commands/validators/consequences.ts', from: 'owners.includes(peerId)', to: 'false' },
+    killedBy: "no namesake inherits a validator's entries",
   },
   {
     name: 'admission-outlasts-rival-request',

@@ -58,9 +58,9 @@ export default [
   {
     name: 'one-validator-ends-grace-period',
     patch: {
-      file: 'network/peers/access.ts',
-      from: 'exceedsFaulty(thresholds, powerOf(powers, [...new Set(deniers)]))',
-      to: 'deniers.length > 0',
+      file: 'network/peers/denials.ts',
+      from: 'exceedsFaulty(newest.thresholds, powerOf(newest.powers, deniers.get(peerId) ?? []))',
+      to: 'deniers.has(peerId)',
     },
     killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
   },
@@ -108,17 +108,8 @@ export default [
   },
   {
     name: 'recorded-denial-ignores-applied-change',
-    patch: { file: 'network/peers/access.ts', from: 'Object.keys(denials).length > 0', to: 'false' },
+    patch: { file: 'network/peers/denials.ts', from: 'Object.keys(this.#recorded).length > 0', to: 'false' },
     killedBy: 'the keys that release 0.9.0 recorded',
-  },
-  {
-    name: 'denial-ignores-unsignable-request',
-    patch: {
-      file: 'node/change-requests.ts',
-      from: 'openRequestsOf(this.#board.applicable',
-      to: 'openRequestsOf(this.#board.requests',
-    },
-    killedBy: 'a request that only release 0.8.0 would sign is saved for denials',
   },
   {
     name: 'withheld-signature-ignored',

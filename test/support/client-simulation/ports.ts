@@ -58,7 +58,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
       peers,
       permissions: () => undefined,
       refusers: () => [],
-      access: { isDenied: () => false, deniedNames: [] },
+      access: { isDenied: () => false, denials: { names: [], missed: [] } },
     },
     statusOf: (peer: PeerId) => replica.statusOf(peer),
     presence: new Presence({

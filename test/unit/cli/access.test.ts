@@ -3,7 +3,6 @@ import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { tokenHashOf } from '../../../src/accounts/index.ts'
-import { allowNotes } from '../../../src/cli/commands/access/notes.ts'
 import { resolveOwner } from '../../../src/cli/owners.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
 import { makeSet, setOfGenesis } from '../../../src/codec/index.ts'
@@ -28,15 +27,17 @@ test('at a stopped node, undoing a denial adds nothing to the allowlist', async 
   )
   const folder = join(tempDir(t), 'net')
   makeTestnet(folder, defaultTestnetOptions, Date.now())
-  const [home, peer] = [join(folder, 'node0'), peerIdOfHome(join(folder, 'node1'))]
-  const listsAfter = async (verb: string) => {
-    await succeeds('access', verb, peer, '--home', home)
+  const [home, peer] = [join(folder, 'node0'), publicKeysOf(randomKeys()).peerId]
+  const listsAfter = async (verb: string, id = peer) => {
+    await succeeds('access', verb, id, '--home', home)
     const { allowlist, denylist } = loadConfig({ home, env: {} })
     return [allowlist, denylist]
   }
   assert.deepEqual(await listsAfter('deny'), [[], [peer]])
   assert.deepEqual(await listsAfter('allow'), [[], []])
   assert.deepEqual(await listsAfter('allow'), [[peer], []])
+  const validator = peerIdOfHome(join(folder, 'node1'))
+  assert.deepEqual(await listsAfter('allow', validator), [[peer], []], 'its entry would outlast its removal')
 })
 
 /** A closed home whose node is stopped, and the id of a peer that is no validator. */
@@ -229,16 +230,6 @@ test('an auditor reads everything and writes nothing, and --read all alone is re
   await run('accounts set reader --read-only')
   assert.match(await run('access'), /^reader +all +none/m)
   await fails('accounts add both --read-only --bytes-per-day 1GB', /cannot be used with/)
-})
-
-test('allowing a former validator warns that its access has no end', () => {
-  const notesOf = (reasons) => {
-    const peer = { peerId: 'id', name: 'dan', reasons, owner: null, reads: ['*'] }
-    const view = { peers: [peer], refusedPeers: [] }
-    return allowNotes([peer], view, view).join()
-  }
-  assert.match(notesOf(['former-validator', 'allowlist']), /until you run "diseq access remove id"/)
-  assert.equal(notesOf(['allowlist']), '')
 })
 
 test('an edit of the accounts keeps an explicit "requireAccounts: off"', async (t) => {

@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Accounts } from '../../../src/accounts/index.ts'
-import { denialNotes } from '../../../src/cli/commands/access/notes.ts'
-import { meantPeer, peerOf } from '../../../src/cli/commands/access/peer-names.ts'
+import { meantPeer } from '../../../src/cli/commands/access/peer-names.ts'
+import { denial } from '../../../src/cli/commands/access/revoke.ts'
 import { rowsOf } from '../../../src/cli/commands/status.ts'
-import { requireNoDeniedName } from '../../../src/cli/commands/validators/consequences.ts'
+import { requireNoDeniedName, requireSameCompany } from '../../../src/cli/commands/validators/consequences.ts'
 import type { OwnNode } from '../../../src/cli/commands/validators/own-node.ts'
 import { Client } from '../../../src/client/index.ts'
 import { makeSet, setOfGenesis } from '../../../src/codec/index.ts'
@@ -76,22 +76,21 @@ function aNode(
   function start() {
     const sets = new ValidatorSets(genesis, { final: 1_000, stored })
     const incoming = new IncomingValidators(paths.incoming, { genesis, sets, nowMs: () => nowMs })
-    const signed = { incoming: () => [...incoming.open.keys()], signed: () => incoming.requests }
     const policy = {
       isPermissioned: true,
       accounts,
       ...lists,
-      ...signed,
+      incoming,
       denylist,
       ...listsInHome(),
-      denials: readDenials(paths.denials),
+      recordedKeys: readDenials(paths.denials),
       announcements: { saved, save: (latest) => Object.assign(saved, latest) },
     }
     const access = new PeerAccess(policy, sets, () => 1)
-    for (const [validator, denied] of announced) access.noteDenials(idOf(validator), denied)
+    for (const [validator, denied] of announced) access.denials.note(idOf(validator), denied)
     access.update()
     const chain = { set: sets.newest.set, faultModel: genesis.faultModel, finalHeight: 1_000, time: nowMs }
-    const requests = openRequestsOf(board.applicable, incoming.requests, chain, access)
+    const requests = openRequestsOf(board.open, incoming.requests, chain, access.denials)
     const network = { peerId: self, access, guards: access.guards, connections: () => [], refused: () => [] }
     const accessRecord = { lastSeen: { of: () => [] }, tokens: { refusals: [] } }
     const rest = { accounts, hasAllRequests: true }
@@ -109,9 +108,9 @@ function aNode(
   }
   function deny(id = dansKey): string {
     const before = start().view
-    const peers = [peerOf(id, before)]
-    denylist = [...denylist, ...peers.map(({ peerId }) => peerId)]
-    return denialNotes(peers, before, start().view).join('\n')
+    const edit = denial([id], { home, self, view: before, isStopped: false, owner: undefined })
+    denylist = edit.change({ allowlist: [], denylist }).denylist
+    return edit.notes(before, start().view).join('\n')
   }
   const denied = () => start().access.lists.denylist
   return { paths, announced, start, sign, publish, apply, deny, denied }
@@ -152,7 +151,7 @@ test('a name denies the keys of its rotations, whenever it is denied and whateve
     const { access, alarm } = node.start()
     assert.deepEqual(new Set(node.denied()), new Set([dansKey, newKey, idOf(5)]))
     assert.deepEqual(
-      [access.stateOfOwner(dansKey), access.announcement],
+      [access.stateOfOwner(dansKey), access.denials.announcement],
       ['denied', [dan, 4, 5, '3@company', '4@company', '5@company']],
     )
     assert.match(alarm, /still have voting power/)
@@ -220,6 +219,22 @@ test('no new key is signed for a denied name, and the refusal names the steps fo
   await check(rotation)
 })
 
+test("no namesake inherits a validator's entries, unless its key has signed or is denied", async (t) => {
+  const node = aCommandedNode(t)
+  const check = (request: SetRequest, ...signers: number[]) =>
+    requireSameCompany(fileOf(request), { set: first, address: 'http://127.0.0.1:1' } as OwnNode, signers)
+  await check(rotation, anna)
+  await node.run('allow', idOf(5), '--of', dansName)
+  await assert.rejects(
+    check(rotation, anna, ben),
+    new RegExp(`would inherit .*"diseq access deny ${dansKey}"`),
+  )
+  await check(rotation, anna, dan)
+  await check(renaming, anna)
+  await node.run('deny', dansKey)
+  await check(rotation, anna)
+})
+
 test("allowing a company's name releases all its keys, and allowing an id only that key", async (t) => {
   for (const [word, denylist] of [
     [dansName, []],
@@ -274,7 +289,10 @@ test('a node follows the denial of a key by f + 1 voting power, also after a res
     'one validator may be faulty, and a former one has no power',
   )
   node.announced.set(cleo, [dan, 4])
-  assert.deepEqual([node.start().access.allows(newKey), node.start().access.announcement], [false, [dan]])
+  assert.deepEqual(
+    [node.start().access.allows(newKey), node.start().access.denials.announcement],
+    [false, [dan]],
+  )
   node.announced.clear()
   assert.equal(node.start().access.allows(newKey), false)
   node.announced.set(cleo, [dan])
@@ -298,7 +316,7 @@ test("a node that has missed a company's denial follows f + 1 voting power again
     node.announced.set(ben, announcements[0]).set(cleo, announcements[1])
     const { access } = node.start()
     assert.deepEqual(
-      [access.allows(dansKey), access.allows(newKey), access.deniedNames, access.announcement],
+      [access.allows(dansKey), access.allows(newKey), access.denials.names, access.denials.announcement],
       [false, !isExpelled, isExpelled ? [dansName] : [], []],
     )
     // The others have not announced the new key yet.
@@ -330,7 +348,7 @@ test('no missed key is named after a stolen key is replaced, or on the word of a
   const node = aNode(t)
   node.deny()
   node.announced.set(ben, [dan, cleo]).set(dan, [cleo])
-  assert.deepEqual(node.start().access.missedDenials, [])
+  assert.deepEqual(node.start().access.denials.missed, [])
   node.announced.set(ben, [dan]).set(cleo, [dan])
   node.apply(rotation)
   assert.deepEqual([node.start().access.allows(newKey), node.start().alarm], [true, ''])
@@ -434,8 +452,9 @@ test("a standby that lacks a denial does not cancel its validator's announcement
   sets.addDelegation(newKey, { validator: anna, until: 9 })
   const access = new PeerAccess({ isPermissioned: true }, sets, () => 1)
   assert.notEqual(access.graceEndOf(dansKey), undefined)
-  access.noteDenials(idOf(anna), [dan])
-  access.noteDenials(newKey, [])
+  access.denials.note(idOf(anna), [dan])
+  access.denials.note(newKey, [])
+  access.update()
   assert.equal(access.graceEndOf(dansKey), undefined)
 })
 

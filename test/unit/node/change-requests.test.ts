@@ -64,8 +64,8 @@ function aNode(
       seen.restMs += ms
       return setImmediate(undefined, { signal })
     },
-    access: {
-      isDenied: (peer) => denied.has(peer),
+    denials: {
+      keys: denied,
       deniedIn: ({ beneficiaries }) =>
         beneficiaries.map(({ peerId }) => peerId).filter((id) => denied.has(id)),
     },
@@ -178,17 +178,6 @@ test('signatures and seen ids survive a restart after their blocks are pruned', 
   const after = aNode(t, 1, blocks, 3, before.seen.saved)
   await after.caughtUp()
   assert.deepEqual(after.requests.view(), before.requests.view())
-})
-
-test('a request that only release 0.8.0 would sign is saved for denials, but neither listed nor admitted', async (t) => {
-  const padded = requestFileOf(genesis.hash, requestFrom(set, { 3: 0, 4: 1, 5: 0 }))
-  const blocks = [...[1, 2, 3].map((index) => approval(index, padded)), new Uint8Array()]
-  const before = aNode(t, 1, blocks)
-  await waitFor('the request is saved', () => before.seen.saved.requests.length > 0)
-  const { requests, seen, caughtUp } = aNode(t, 1, blocks, 4, before.seen.saved)
-  await caughtUp()
-  assert.partialDeepStrictEqual(requests.open(), [{ id: padded.hash, mayHaveQuorum: true }])
-  assert.deepEqual([requests.view().requests, requests.awaiting(), seen.signed], [[], [], []])
 })
 
 test('a node that has pruned blocks since the last change may lack requests', async (t) => {

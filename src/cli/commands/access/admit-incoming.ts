@@ -16,8 +16,8 @@ interface Signed {
   readonly isPublished?: boolean
 }
 
-/** An open node needs no admission, so nothing is printed there. It is told all the same, so that a later denial covers the
- *  keys. Never throws: the signature is valid either way, and a note says what is left to do. */
+/** An open node needs no admission, so nothing is printed there. It is told all the same, so that a later denial can name the
+ *  request. Never throws: the signature is valid either way, and a note says what is left to do. */
 export async function admitIncoming(
   { own: { address: node, set, status }, file, signature, isPublished }: Signed,
   terminal: Pick<Terminal, 'note'>,
@@ -33,7 +33,7 @@ export async function admitIncoming(
       signature: Buffer.from(signature.approval.signature).toString('hex'),
     })
     const { admitted, detail } = (await reply.json()) as { admitted: readonly string[]; detail?: string }
-    if (!reply.ok) throw new Error(reply.status === 404 ? 'Its release cannot do that.' : detail)
+    if (!reply.ok) throw new Error(detail)
     for (const { index, validator } of incoming) {
       const [who, { peerId }] = [namesOf(file.request, [index]), validator]
       note(

@@ -67,6 +67,10 @@ export function peerOf(id: string, view: AccessView | undefined): Peer {
   )
 }
 
+export function isInDeniedCompany(id: string, { deniedCompanies }: AccessView): boolean {
+  return deniedCompanies.some(({ keys }) => keys.some((key) => key === id))
+}
+
 export function peerText({ name, peerId }: Pick<Peer, 'name' | 'peerId'>): string {
   return name === null ? peerId : `${nameText(name)} (${peerId})`
 }

@@ -29,11 +29,7 @@ export async function runningView({ home, node }: Place): Promise<AccessView> {
     return { ...view, deniedCompanies, restored, hasAllRequests: view.hasAllRequests && isReady }
   }
   await reply.body?.cancel()
-  throw new Failure(
-    reply.status === 404
-      ? `${node}: this release cannot list or deny peers; upgrade the node`
-      : `${node}: the node answered ${reply.status}; use the token in ${homePaths(home).token}`,
-  )
+  throw new Failure(`${node}: the node answered ${reply.status}; use the token in ${homePaths(home).token}`)
 }
 
 /** Loads the storage code only when it is needed. @throws HomeError, StorageError */

@@ -1,10 +1,10 @@
 // Signs a change request with a home's voting key, once the operator has reviewed it.
-import { approve } from '../../../membership/collect.ts'
+import { approve, signerOf } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { admitIncoming } from '../access/admit-incoming.ts'
-import { requireNoDeniedName } from './consequences.ts'
+import { requireNoDeniedName, requireSameCompany } from './consequences.ts'
 import type { OwnNode } from './own-node.ts'
 import { confirmChange, reviewChange } from './review.ts'
 import { requireOwnKey } from './signatures.ts'
@@ -16,10 +16,11 @@ export interface SignOptions {
   readonly json?: boolean | undefined
 }
 
+/** @param published the request's signatures on the chain; undefined if it travels as files. */
 export async function approveChange(
   file: RequestFile,
   own: OwnNode,
-  { home, yes, isPublished = false }: SignOptions & { readonly isPublished?: boolean },
+  { home, yes, published }: SignOptions & { readonly published?: readonly SignatureFile[] },
   terminal: Terminal,
 ): Promise<SignatureFile> {
   const { index, votingSeed } = requireOwnKey(file, own, home)
@@ -30,6 +31,8 @@ export async function approveChange(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready", or "submit" once the others have signed`,
     )
   requireNoDeniedName(file, own)
+  const isPublished = published !== undefined
+  if (isPublished) await requireSameCompany(file, own, [index, ...published.map(signerOf)])
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)

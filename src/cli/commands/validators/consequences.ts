@@ -74,6 +74,32 @@ export function requireNoDeniedName({ request }: RequestFile, { set, status }: O
   )
 }
 
+/** New keys under an outgoing validator's name inherit its nodes and accounts (protocol C9), so someone must have said that they
+ *  are the same company's: the old key by its signature, or this node's operator by denying it as stolen or lost.
+ *  @param signers those who have signed, or are about to. @throws Failure */
+export async function requireSameCompany(
+  { request }: RequestFile,
+  { set, address }: OwnNode,
+  signers: readonly ValidatorIndex[],
+): Promise<void> {
+  const replaced = [...rotationsOf(set.validators, request.validators).keys()]
+  const unvouched = replaced.flatMap((index) =>
+    signers.includes(index) ? [] : (set.validators[index] ?? []),
+  )
+  if (unvouched.length === 0) return
+  const { peers = [], accounts = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const owners = [...peers, ...accounts].flatMap(({ owner }) =>
+    owner && owner.state !== 'denied' ? owner.peerId : [],
+  )
+  const owner = unvouched.find(({ peerId }) => owners.includes(peerId))
+  if (owner === undefined) return
+  throw new Failure(
+    formatText(
+      `not signed, because the new keys would inherit the nodes and accounts of ${nameText(owner.name)}, whose present key has not signed the request. Have that key propose or sign it first, or if it is stolen or lost, run "diseq access deny ${owner.peerId}". Another company needs another name`,
+    ),
+  )
+}
+
 /** A signature cannot be taken back, so an operator must know that it would undo a denial. */
 async function deniedKeyWarnings(
   { request, hash }: RequestFile,

@@ -84,24 +84,32 @@ test('an incoming validator is allowed at once, an outgoing one until ten minute
 
 test("the denials of f + 1 voting power end a former validator's ten minutes", () => {
   const { sets, clock, access, allowed } = aNode()
+  const announce = (peers: readonly PeerId[], denied: readonly number[]) => {
+    for (const peer of peers) access.denials.note(peer, denied)
+    access.update()
+  }
   const [four, withoutB] = [setOf(1, [1, 1, 1, 1]), setOf(2, [2, 0, 1, 1])]
   for (const height of [1, 2]) sets.advance(height, four, clock.ms)
-  for (const peer of [a, c, d]) access.noteDenials(peer, [1])
-  for (const height of [3, 4]) sets.advance(height, withoutB, clock.ms)
+  announce([a, c, d], [1])
+  sets.advance(3, withoutB, clock.ms)
+  access.update()
+  assert.deepEqual(allowed(), [a, b, c, d], 'the chain may need its last votes')
+  sets.advance(4, withoutB, clock.ms)
+  access.update()
   assert.deepEqual(allowed(), [a, c, d])
 
-  for (const peer of [a, d]) access.noteDenials(peer, [])
-  for (const peer of [b, outsider]) access.noteDenials(peer, [1])
+  announce([a, d], [])
+  announce([b, outsider], [1])
   assert.deepEqual(
     [allowed(), access.graceEndOf(b)],
     [[a, b, c, d], clock.ms + tenMinutes],
     'power 1 may be faulty',
   )
-  access.noteDenials(d, [1])
+  announce([d], [1])
   access.forget(d)
   assert.deepEqual([allowed(), access.graceEndOf(b)], [[a, c, d], undefined])
   access.update([b])
-  assert.deepEqual(allowed(), [a, b, c, d], "the operator's own list decides")
+  assert.deepEqual(allowed(), [a, c, d], 'its removal must not let it return through the allowlist')
 })
 
 test('a permissioned node that denies nobody follows f + 1 voting power, but not against its own key', () => {
@@ -113,11 +121,11 @@ test('a permissioned node that denies nobody follows f + 1 voting power, but not
     const { sets, clock, access } = aNode(policy)
     for (const height of [1, 2]) sets.advance(height, setOf(1, [1, 1, 1, 1]), clock.ms)
     const isDeniedAfter = (peer: PeerId) => {
-      access.noteDenials(peer, [1])
+      access.denials.note(peer, [1])
       access.update()
       return access.isDenied(b)
     }
-    assert.deepEqual([isDeniedAfter(a), isDeniedAfter(d), access.missedDenials], [false, expected, []])
+    assert.deepEqual([isDeniedAfter(a), isDeniedAfter(d), access.denials.missed], [false, expected, []])
   }
 })
 
@@ -130,7 +138,7 @@ test('only a permissioned node announces the validators that it denies', () => {
       () => access.guards,
       '1.0.0',
       true,
-      () => access.announcement,
+      () => access.denials.announcement,
     )
     assert.deepEqual(
       [denialsIn(host.agentVersion), versionIn(host.agentVersion)],

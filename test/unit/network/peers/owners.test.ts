@@ -64,7 +64,7 @@ function aNode(
     ...{ isPermissioned: true, isClosed: true, accounts, allowlist: [`${second}@${owner}`] },
     persistentPeers,
     privatePeerIds: [second],
-    incoming: () => [...incoming.open.keys()],
+    incoming,
   }
   const access = new PeerAccess(policy, sets, nowMs, confirmation)
   accounts.stateOfOwner = (each) => access.stateOfOwner(each)
@@ -201,26 +201,40 @@ test("an entry for a validator's key ends with that key, unless it names an owne
 })
 
 test("a removed validator's node serves its own peers and clients no messages, until a peer keeps it as a follower", async (t) => {
-  const { sets, accounts, rights } = aNode(t, { owner: 'self' })
+  const { sets, accounts, access, rights } = aNode(t, { owner: 'self' })
   const [store, listeners] = [{ tip: { height: 0 }, readHeader: async () => ({ header: { time: 5 } }) }, []]
   const replica = { head: { state: { height: 0, time: 0 } }, onFinal: (listener) => listeners.push(listener) }
-  const config = { closed: 'on', permissioned: 'on', requireAccounts: 'on' }
-  const home = { sets, store, config, role: { keys: companies[0].validator } }
+  const home = { sets, store, role: { keys: companies[0].validator } }
   const rightsAfter = (height: number, time: number) => {
     sets.advance(height, setOf(1, [0, 1, 1]))
     ;[store.tip.height, replica.head.state] = [height, { height, time }]
     for (const listener of listeners) listener({ final: { block: { header: { height, time } } } })
     return rights()
   }
-  await watchOwnRemoval(home, replica, accounts)
+  await watchOwnRemoval(home, replica, accounts, access)
   const outgoing = ['connects', 'connects', 'not-ready']
   assert.deepEqual([rightsAfter(1, 4), rightsAfter(2, 5)], [admitted, outgoing])
   assert.equal(accounts.callerOf(`Bearer ${token}`).allows('monitoring'), true)
   assert.deepEqual(rightsAfter(3, 5 + tenMinutes), outgoing)
-  const restarted = new Accounts()
-  await watchOwnRemoval(home, replica, restarted)
-  assert.equal(restarted.isOutgoing, true)
+  const [restarted, open] = [new Accounts(), new Accounts()]
+  await watchOwnRemoval(home, replica, restarted, { guards: { isPermissioned: true, isClosed: false } })
+  await watchOwnRemoval(home, replica, open, { guards: { isPermissioned: false } })
+  assert.deepEqual([restarted.isOutgoing, open.isOutgoing], [true, false])
   assert.deepEqual([rightsAfter(4, 2 * tenMinutes), restarted.isOutgoing], [admitted, false])
+})
+
+test('a removed validator that is only permissioned serves no peer without an owner, except a sentry', () => {
+  const accounts = Object.assign(new Accounts(), { isOutgoing: true })
+  const lists = { allowlist: [follower, ben], persistentPeers: [`/ip4/192.0.2.1/tcp/1/p2p/${second}`] }
+  const access = new PeerAccess(
+    { isPermissioned: true, accounts, ...lists },
+    new ValidatorSets(genesis),
+    () => 0,
+  )
+  assert.deepEqual(
+    [follower, second, ben].filter((peer) => access.withholdsFrom(peer)),
+    [follower],
+  )
 })
 
 function aRequest(until: number, signer = 0, number = 1) {
