@@ -68,10 +68,11 @@ class Anchor:
 
     def note(self, link: Link, response: Response) -> None:
         """Takes the watermark of a response of the current link's node."""
-        if watermark := watermark_of(response):
-            link.watermark = watermark
+        text = response.headers.get('diseq-settled', '')
+        if match := re.fullmatch('([0-9]{1,15})/([0-9]{1,15})/([0-9a-f]{64})/([0-9]{1,15})', text):
+            link.watermark = Watermark(int(match[1]), int(match[2]), match[3], int(match[4]))
             if self.verifier is None:
-                self.advance(watermark.height, watermark.block_id)
+                self.advance(link.watermark.height, link.watermark.block_id)
 
     async def handshake(self, node: Node) -> Link:
         """Raises Error unless the node has the anchor. Its tip becomes the next one."""
@@ -141,12 +142,6 @@ class Anchor:
         if response.status == 404 and is_not_there(response.body):
             raise link.node.bad_reply('lacks a block that it reports as final')
         return link.node.body_of(request, response)
-
-
-def watermark_of(response: Response) -> Watermark | None:
-    text = response.headers.get('diseq-settled', '')
-    match = re.fullmatch('([0-9]{1,15})/([0-9]{1,15})/([0-9a-f]{64})/([0-9]{1,15})', text)
-    return Watermark(int(match[1]), int(match[2]), match[3], int(match[4])) if match else None
 
 
 def _tip_of(node: Node, status: dict[str, Any]) -> tuple[int, str | None]:

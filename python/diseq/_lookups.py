@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 from ._errors import RefusedError, UnavailableError, VerificationError, checking
-from ._failover import Failover, is_invalid
-from ._link import Anchor, Link, watermark_of
+from ._failover import POLL_SECONDS, Failover, is_invalid
+from ._link import Anchor, Link
 from ._messages import MAX_REQUEST_MESSAGES, Position
 from ._node import Node, Request, identity_of
 from ._positions import Header
@@ -27,6 +27,8 @@ OPEN_STATES = ('unknown', 'pending', 'unproven')
 
 # How long the nodes have to respond when all are asked.
 _SURVEY_SECONDS = 3
+# How often a node that is just short of a block is asked again.
+_CATCH_UP_POLLS = 2
 # A node of release 0.9.0 proves one message per request: this many in one lookup, and this many at a time.
 _MAX_SINGLE_PROOFS, _CONCURRENT_PROOFS = 100, 16
 _LACKS_ROUTE_SECONDS = 60
@@ -48,7 +50,7 @@ class Lookups:
     async def everywhere(self, ids: Sequence[str], link: Link | None = None) -> States:
         """The most hopeful state that any node gives. A node that fails counts as knowing nothing, except that of
         `link`, whose error is raised unless it is a refusal. `verdictCount` nodes say that it cannot become final, and
-        `absentUpTo` has the latest block of each node that has it neither final nor pending."""
+        those in `lackedBy` have it neither final nor pending."""
         if not ids:
             return {}
         others = [node for node in self._failover.nodes if not link or node is not link.node]
@@ -59,13 +61,29 @@ class Lookups:
             raise answers[-1]
         states = [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
         ranks = {'unknown': 0, 'pending': 2, 'unproven': 3, 'final': 4}
-        found: States = {each: {'id': each, 'state': 'unknown', 'verdictCount': 0, 'absentUpTo': []} for each in ids}
+        found: States = {each: {'id': each, 'state': 'unknown', 'verdictCount': 0, 'lackedBy': []} for each in ids}
         for state in sorted(states, key=lambda each: ranks.get(each['state'], 1)):
             known, is_verdict = found[state['id']], state['state'] not in ranks
-            heights = [state['asOf']] if is_verdict or state['state'] == 'unknown' else []
-            counts = {'verdictCount': known['verdictCount'] + is_verdict, 'absentUpTo': known['absentUpTo'] + heights}
+            nodes = [state['node']] if is_verdict or state['state'] == 'unknown' else []
+            counts = {'verdictCount': known['verdictCount'] + is_verdict, 'lackedBy': known['lackedBy'] + nodes}
             found[state['id']] = state | counts
         return found
+
+    async def histories(self, height: int) -> list[tuple[str, range]]:
+        """Each node's id and blocks, once it has had a moment to reach this height. A node that fails is skipped."""
+
+        async def ask(node: Node, polls_left: int = _CATCH_UP_POLLS) -> tuple[str, range]:
+            request = Request('status')
+            response = await self._failover.respond(node, request)
+            status = node.body_of(request, response)
+            blocks = range(status.get('firstHeight', 1), status['finalHeight'] + 1)
+            if blocks.stop > height or not polls_left:
+                return identity_of(response) or node.url, blocks
+            await asyncio.sleep(POLL_SECONDS)
+            return await ask(node, polls_left - 1)
+
+        asks = [asyncio.wait_for(ask(node), _SURVEY_SECONDS) for node in self._failover.nodes]
+        return [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, tuple)]
 
     @property
     def witnesses_needed(self) -> int:
@@ -110,9 +128,8 @@ class Lookups:
                 self._anchor.advance(header['height'], header['id'].hex())
             if self._proofs is None and final:
                 self._anchor.advance(max(each['height'] for each in final), None)
-        # Release 0.9.0 names no block.
-        as_of = watermark.height if (watermark := watermark_of(response)) else math.inf
-        return {each['id']: each if each['state'] == 'final' else each | {'asOf': as_of} for each in states}
+        source = {'node': identity_of(response) or node.url}
+        return {each['id']: each if each['state'] == 'final' else each | source for each in states}
 
     async def _verify(self, node: Node, body: dict[str, Any], final: list[dict[str, Any]]) -> list[Header]:
         assert self._anchor.verifier is not None

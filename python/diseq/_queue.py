@@ -38,6 +38,8 @@ class QueueEntry:
     is_owed = False
     """Its call has failed although the program still wanted it, as after a timeout, so `close` waits for it."""
     refused_at = math.inf
+    too_old_at = math.inf
+    """When a node first refused it as too old to resend."""
     patience: Patience | None = None
     """Starts once every address has refused it or has failed."""
 
@@ -47,8 +49,6 @@ class QueueEntry:
         self.is_group, self.created_at, self._call_key = call.is_group, time.monotonic(), call.key
         self.earlier: dict[str, int] = {}
         """The `since` of the messages that earlier calls may have stored."""
-        self._listed: dict[str, int] = {}
-        """The lowest block that may contain each message that a node already had, if that is below `since`."""
         self.refusals: dict[Node, Error] = {}
         self.rejections: dict[Node, Error] = {}
         """The refusals that nodes have stated after their acknowledgement. Another's does not lift them."""
@@ -67,16 +67,6 @@ class QueueEntry:
         """Infinite while no node can have one of its messages."""
         own = self.since if self.copies else math.inf
         return min(own, *self.earlier.values()) if self.earlier else own
-
-    @property
-    def resend_since(self) -> float:
-        """Also covers other senders' copies, so that no node that has pruned them takes a resend for new."""
-        listed = (since for each, since in self._listed.items() if self.is_group or each in self.open)
-        return min([self.lowest_since, *listed])
-
-    def note_listed(self, offsets: Iterable[int], min_height: int) -> None:
-        for each in (self.messages[at].id for at in offsets if min_height < self.since):
-            self._listed[each] = min(min_height, self._listed.get(each, min_height))
 
     @property
     def is_divisible(self) -> bool:
@@ -143,8 +133,12 @@ class Queue:
             self.duplicates.note_acknowledged(call)
         call.end(error)
 
-    def start(self, link: Link) -> None:
-        self.link, link.due = link, self.entries.copy()
+    def start(self, link: Link, earlier: Link | None = None) -> None:
+        """`earlier` is a link to the same run of the node, which still holds what it has acknowledged."""
+        if earlier:
+            link.held.update((each, ticket) for each, ticket in earlier.held.items() if each in self.entries)
+            link.progress_at = earlier.progress_at
+        self.link, link.due = link, OrderedDict.fromkeys(each for each in self.entries if each not in link.held)
 
     def may_try_sibling(self, link: Link) -> bool:
         """Whether a load balancer at the link's address may have a node that has not had its turn."""

@@ -9,7 +9,7 @@ from itertools import accumulate, takewhile
 from ._errors import Error, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
 from ._lookups import OPEN_STATES, Lookups, States
-from ._messages import MAX_REQUEST_MESSAGES, Message
+from ._messages import MAX_REQUEST_MESSAGES
 from ._queue import Queue, QueueEntry
 
 
@@ -55,26 +55,33 @@ class Watcher:
             self._queue.settle(entries, final)
         return states
 
-    async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
-        """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one."""
-        self._give_up(entries, errors, await self._lookups.everywhere(list(errors), self._queue.link))
-
-    async def _expire(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> list[str]:
-        """Like `give_up`. With a genesis file, two nodes that have reached a message's expiry must lack it, because the
-        program may then sign it again. Returns the messages that are kept for want of those."""
+    async def give_up(
+        self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], *, is_overdue: bool = False
+    ) -> None:
+        """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one, unless
+        that is overdue."""
         states = await self._lookups.everywhere(list(errors), self._queue.link)
+        self._give_up(entries, errors, states, is_overdue=is_overdue)
 
-        def is_unconfirmed(message: Message) -> bool:
-            state, expires_at = states[message.id], message.expires_at or math.inf
-            witness_count = sum(height >= expires_at for height in state['absentUpTo'])
-            return state['state'] != 'final' and witness_count < self._lookups.witnesses_needed
+    async def _expire(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
+        """With a genesis file, a message counts as expired only if two nodes with all the blocks that could hold it
+        lack it, because the program may then sign it again."""
+        if not (self._anchor.verifier and errors):
+            await self.give_up(entries, errors)
+            return
+        histories = await self._lookups.histories(self._anchor.height)
+        states, credible = await self._lookups.everywhere(list(errors), self._queue.link), dict(errors)
+        for entry in entries:
+            for each in filter(errors.__contains__, entry.open):
+                since, expires_at = entry.lowest_since, entry.open[each].expires_at or math.inf
+                nodes = {node for node, blocks in histories if blocks.start <= since and expires_at < blocks.stop}
+                if len(nodes.intersection(states[each]['lackedBy'])) < self._lookups.witnesses_needed:
+                    credible[each] = unconfirmed(errors[each])
+        self._give_up(entries, credible, states, is_overdue=False)
 
-        messages = (each for entry in entries for each in entry.open.values() if each.id in errors)
-        kept = {each.id for each in messages if is_unconfirmed(each)} if self._anchor.verifier else set()
-        self._give_up(entries, {each: error for each, error in errors.items() if each not in kept}, states)
-        return list(kept)
-
-    def _give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], states: States) -> None:
+    def _give_up(
+        self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], states: States, *, is_overdue: bool
+    ) -> None:
         height = self._anchor.height
         final = {each for each in _ids_with(states, 'final') if states[each]['height'] <= height}
         if len(final) < len(_ids_with(states, 'final')):
@@ -84,7 +91,8 @@ class Watcher:
         expired = {
             key for entry in entries for key, each in entry.open.items() if (each.expires_at or math.inf) <= height
         }
-        kept = {*_ids_with(states, 'final', 'unproven'), *(set(_ids_with(states, 'pending')) - expired)}
+        pending = set() if is_overdue else set(_ids_with(states, 'pending')) - expired
+        kept = {*_ids_with(states, 'final', 'unproven'), *pending}
         self._queue.lose(entries, {each: error for each, error in errors.items() if each not in kept})
 
     async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:
@@ -104,7 +112,7 @@ class Watcher:
                 elif (messages[each].expires_at or math.inf) > self._anchor.height:
                     doubted[each] = unconfirmed(errors.pop(each))
         if errors:
-            doubted |= {each: unconfirmed(errors[each]) for each in await self._expire(entries, errors)}
+            await self._expire(entries, errors)
         if doubted:
             self._offer_to_others(link, entries, doubted)
 

@@ -46,6 +46,8 @@ class Writer:
         self._writing: asyncio.Task[None] | None = None
         self._watching: asyncio.Task[None] | None = None
         self._bell: asyncio.Future[None] | None = None
+        self._suspended: Link | None = None
+        """The last link, if it has ended only because its node may lack blocks."""
         self._review_at = math.inf
         self._turn = asyncio.Lock()
         # A handshake holds up the writes, so a frozen node is tried less often while they work.
@@ -105,6 +107,7 @@ class Writer:
             elif request := queue.next_request(link):
                 await self._write(link, request)
             elif not link.is_at_tip and any(map(queue.needs_verdict, link.due)):
+                self._suspended = link
                 self._end(link, BusyError(f'{link.node.url} {_MAY_MISS_REPEATS}', code='behind', node=link.node.url))
             else:
                 await self._pause()
@@ -180,7 +183,9 @@ class Writer:
             if (old := self._queue.link) is None or (old.node, old.identity) != (node, link.identity):
                 if old:
                     self._failover.demote(old.node)
-                self._queue.start(link)
+                earlier, self._suspended = self._suspended, None
+                is_same = earlier and earlier.identity and (earlier.node, earlier.identity) == (node, link.identity)
+                self._queue.start(link, earlier if is_same else None)
                 self._failover.prefer(node)
                 self._refusals.failures.pop(node, None)
                 self.report_failures()
@@ -241,7 +246,7 @@ class Writer:
             entry.since = entry.since if entry.copies else self._anchor.height + 1
             self._queue.add_copies(entry, 1)
         query = {
-            'since': min(each.resend_since for each in entries),
+            'since': min(each.lowest_since for each in entries),
             **({'group': 'true'} if entries[0].is_group else {}),
         }
         messages = [message for entry in entries for message in entry.messages]
@@ -307,10 +312,7 @@ class Writer:
         for entry in entries if indexes else ():
             marks[entry] = [at for at in range(len(entry.messages)) if start + at in indexes]
             start += len(entry.messages)
-        min_height = _number_of(response, 'diseq-min-height', 0)
-        for entry, offsets in marks.items():
-            entry.note_listed(offsets, max(1, int(min_height)))
-        repeats = await self._repeats_of(link, marks, min_height)
+        repeats = await self._repeats_of(link, marks, _number_of(response, 'diseq-min-height', 0))
         ticket = _number_of(response, 'diseq-ticket', math.inf)
         link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
         link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))

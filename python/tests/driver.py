@@ -71,6 +71,7 @@ def begin(client: Any, call: Call) -> Any:
         'sendAndWait': lambda: client.send(messages[0], timeout=timeout),
         'close': client.close,
         'sendMany': lambda: client.send_many(messages, quota_timeout=0, timeout=timeout),
+        'sendArray': lambda: client.send_many(messages, quota_timeout=0, timeout=timeout),
         'sendGroup': lambda: client.send_group(messages, timeout=timeout),
         'wait': lambda: client.wait(call['name'], timeout=timeout),
         'consume': lambda: client.consume(call['name']),

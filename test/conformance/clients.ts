@@ -26,7 +26,16 @@ export interface Settings {
 }
 
 export interface Call {
-  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'sendAndWait' | 'wait' | 'close' | 'consume' | 'read'
+  readonly method:
+    | 'send'
+    | 'sendMany'
+    | 'sendArray'
+    | 'sendGroup'
+    | 'sendAndWait'
+    | 'wait'
+    | 'close'
+    | 'consume'
+    | 'read'
   readonly messages?: readonly Message[]
   /** The id to wait for, or the namespace to consume. */
   readonly name?: string
@@ -85,7 +94,7 @@ export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis, 
     const diseq = await connecting
     const { client } = diseq
     const all = messages.map(({ text, ...rest }) => ({ data: Buffer.from(text), ...rest }))
-    if (method === 'send' || method === 'sendGroup')
+    if (method === 'send' || method === 'sendArray' || method === 'sendGroup')
       return client.send(all, { isGroup: method === 'sendGroup', signal, timeoutMs })
     if (method === 'sendAndWait') return client.send(all, { wait: 'final', signal, timeoutMs })
     if (method === 'sendMany') return (await diseq.sendMany(all)) as unknown as MessageState[]

@@ -142,6 +142,7 @@ class Stage {
             await this.#call(step, { method: 'send', messages: [messageOf(text)] })
         }),
       sendMany: (texts: Text[]) => this.#call(step, { method: 'sendMany', messages: texts.map(messageOf) }),
+      sendArray: (texts: Text[]) => this.#call(step, { method: 'sendArray', messages: texts.map(messageOf) }),
       sendGroup: (texts: Text[]) => this.#call(step, { method: 'sendGroup', messages: texts.map(messageOf) }),
       sendAndWait: (text: Text) =>
         this.#call(step, { method: 'sendAndWait', messages: [messageOf(text)], name: idOf(text) }),

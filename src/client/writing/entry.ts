@@ -48,6 +48,9 @@ export interface Caller {
   reject(error: unknown): void
 }
 
+/** Why a message is no longer sent: it has failed its call as a duplicate, or no node will take it. */
+export type Withdrawal = 'repeat' | 'dropped'
+
 const none: readonly number[] = []
 
 function union(a: readonly number[], b: readonly number[]): readonly number[] {
@@ -81,6 +84,8 @@ export class Entry {
   askedAt: number
   /** Since when no node takes it, on the client's clock. */
   stuckSinceMs: number | undefined
+  /** When a node first refused it as too old to resend. */
+  tooOldSinceMs: number | undefined
   /** The addresses that have refused it, and the time until which each has asked for a pause. */
   refusals: Map<string, ClientError> | undefined
   pauses: Map<string, number> | undefined
@@ -92,10 +97,8 @@ export class Entry {
   /** The messages that every acknowledgement has listed as duplicates. */
   #listed = none
   #finalBefore = none
-  /** The lowest block that may contain each message that a node already had, if that is below `firstHeight`. */
-  #listedSince: Map<number, number> | undefined
-  /** The messages that the caller has been told are not stored, so that the client no longer sends them. */
-  #withdrawn: ReadonlySet<number> | undefined
+  /** The messages that the client has stopped sending without knowing their states, by index. */
+  #withdrawn: Map<number, Withdrawal> | undefined
 
   /** @throws TypeError, RangeError if a message cannot be encoded. */
   constructor(messages: readonly OutgoingMessage[], options: CallOptions, number: number) {
@@ -126,8 +129,6 @@ export class Entry {
   get earlierSince(): number {
     let lowest = this.options.since ?? Number.POSITIVE_INFINITY
     for (const since of this.retried?.values() ?? none) lowest = Math.min(lowest, since)
-    for (const [at, since] of this.#listedSince ?? [])
-      if (this.options.isGroup || this.isOpen(at)) lowest = Math.min(lowest, since)
     return lowest
   }
 
@@ -153,8 +154,17 @@ export class Entry {
     return this.states[at]?.state === 'pending' && !this.#withdrawn?.has(at)
   }
 
-  withdraw(indexes: readonly number[]): void {
-    this.#withdrawn = new Set(indexes)
+  withdraw(at: number, why: Withdrawal): void {
+    this.#withdrawn ??= new Map()
+    this.#withdrawn.set(at, why)
+  }
+
+  /** The messages that the program counts on, and that are not known to be final.
+   *  @param isSettled whether a watermark or the states have retired the entry. */
+  idsNotFinal(isSettled: boolean): MessageId[] {
+    const isMissing = ({ state }: MessageState, at: number) =>
+      this.isOpen(at) ? !isSettled : state !== 'final' && this.#withdrawn?.get(at) !== 'repeat'
+    return this.states.filter(isMissing).map(({ id }) => id)
   }
 
   textOf(at: number): string {
@@ -182,15 +192,6 @@ export class Entry {
   endWrite({ mayBeStored }: { readonly mayBeStored: boolean }): void {
     this.#inFlightCount -= 1
     if (!mayBeStored) this.copies -= 1
-  }
-
-  /** Records which messages a node already had, so that no node that has pruned their blocks takes a resend for new.
-   *  @param minHeight the lowest block that may contain one of them. */
-  noteListed(listed: readonly number[], minHeight: number): void {
-    for (const at of minHeight < this.firstHeight ? listed : none) {
-      this.#listedSince ??= new Map()
-      this.#listedSince.set(at, Math.min(minHeight, this.#listedSince.get(at) ?? minHeight))
-    }
   }
 
   /** Records the end of a request that was acknowledged. @param listed the messages that the node already had. */

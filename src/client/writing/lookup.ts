@@ -34,14 +34,16 @@ interface Lookup {
   /** In the order of the ids. A final message that the node has not proven yet counts as pending. */
   readonly states: readonly KnownState[]
   readonly watermark: Watermark | undefined
+  /** The node that has answered, or its address if it gave no id. */
+  readonly nodeId: string
 }
 
 /** What all nodes say about a message. */
 export interface Surveyed {
   /** The most advanced state. */
   best: KnownState
-  /** The latest block of each node that has it neither final nor pending; Infinity at release 0.9.0, which names none. */
-  readonly absentUpTo: number[]
+  /** The nodes that have it neither final nor pending. */
+  readonly lackedBy: string[]
 }
 
 interface Query {
@@ -76,15 +78,16 @@ export async function lookUp(
   const withProofs = sets && (await ask('proofs').catch(unlessRouteIsMissing))
   const reply = withProofs ?? (await ask('states'))
   const [states, watermark] = [statesIn(reply, ids), watermarkOf(reply)]
+  const { node, nodeId = node } = reply
   const finals = states.filter((each): each is Position => each.state === 'final')
-  if (finals.length === 0) return { states, watermark }
+  if (finals.length === 0) return { states, watermark, nodeId }
   if (sets === undefined) {
     const height = finals.reduce((highest, each) => Math.max(highest, each.height), 0)
     await anchor.reach(
       context,
       watermark !== undefined && watermark.height >= height ? watermark : { height },
     )
-    return { states, watermark }
+    return { states, watermark, nodeId }
   }
   const proven = new Set<KnownState>()
   const proofs = withProofs ? byBlock(context, sets, withProofs, finals) : oneByOne(context, sets, finals)
@@ -92,12 +95,11 @@ export async function lookUp(
     anchor.accept(context, { height: block.header.height, id: block.id })
     for (const position of positions) proven.add(position)
   }
-  const { node } = context
   if (proven.size === 0)
     throw new ClientError('bad-proof', `${node} cannot prove the positions that it reports`, { node })
   const ifProven = (each: KnownState): KnownState =>
     each.state !== 'final' || proven.has(each) ? each : { id: each.id, state: 'pending' }
-  return { states: states.map(ifProven), watermark }
+  return { states: states.map(ifProven), watermark, nodeId }
 }
 
 /** How many nodes must agree that a message is lost, if the client has a genesis file. */
@@ -113,18 +115,18 @@ export async function lookUpEverywhere(
 ): Promise<Map<MessageId, Surveyed>> {
   const ranks = ['unknown', 'expired', 'refused', 'pending', 'final']
   const surveyed = new Map<MessageId, Surveyed>(
-    ids.map((id) => [id, { best: { id, state: 'unknown' }, absentUpTo: [] }]),
+    ids.map((id) => [id, { best: { id, state: 'unknown' }, lackedBy: [] }]),
   )
   const distinct = [...surveyed.keys()]
   for (let at = 0; at < distinct.length; at += maxMessagesPerRequest) {
     const query = { ids: distinct.slice(at, at + maxMessagesPerRequest), isProven: true }
     const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) => lookUp(own, anchor, query))
-    for (const { states, watermark } of answers)
+    for (const { states, nodeId } of answers)
       for (const known of states) {
         const each = surveyed.get(known.id) as Surveyed
         const rank = ranks.indexOf(known.state)
         if (rank > ranks.indexOf(each.best.state)) each.best = known
-        if (rank < ranks.indexOf('pending')) each.absentUpTo.push(watermark?.height ?? Infinity)
+        if (rank < ranks.indexOf('pending')) each.lackedBy.push(nodeId)
       }
   }
   return surveyed

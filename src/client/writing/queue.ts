@@ -7,7 +7,7 @@ import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import type { MessageState } from '../json/replies.ts'
 import { duplicateError } from './duplicates.ts'
-import type { Caller, Entry } from './entry.ts'
+import type { Caller, Entry, Withdrawal } from './entry.ts'
 
 /** Limit on the entries that are written and not settled. Later calls wait, because evicting one would lose its order. */
 const windowBytes = 32 * 1024 * 1024
@@ -156,12 +156,16 @@ export class Queue {
     for (const caller of entry.callers) this.leave(entry, caller, error)
   }
 
-  /** Removes an entry that no node will take. If its caller has been told that a node has it, that is reported. */
-  drop(entry: Entry, error: ClientError): void {
+  /** Gives up messages that no node will take. If their caller has been told that a node has them, that is reported. The
+   *  entry's other messages keep their place. */
+  drop(entry: Entry, error: ClientError, indexes: readonly number[] = entry.open): void {
     if (!this.has(entry)) return
-    if (entry.isAcknowledged) this.#reportLost(entry, entry.open, error)
-    this.fail(entry, error)
-    this.#remove(entry)
+    if (entry.isAcknowledged) this.#reportLost(entry, indexes, error)
+    const [isWhole, dropped] = [indexes.length === entry.open.length, new Set(indexes)]
+    const isConcerned = ({ goal, at }: Caller) => (at === undefined ? goal !== 'flush' : dropped.has(at))
+    for (const caller of entry.callers) if (isWhole || isConcerned(caller)) this.leave(entry, caller, error)
+    if (isWhole) this.#remove(entry)
+    else this.#withdraw(entry, indexes, 'dropped')
   }
 
   /** Removes the entries for which nobody waits. */
@@ -213,9 +217,16 @@ export class Queue {
     const call = repeats.length > 0 && entry.callers.values().find(({ onAccepted }) => onAccepted)
     if (!call) return
     call.reject(errorForRepeats(entry, node, repeats))
-    entry.withdraw(repeats)
-    for (const at of repeats) this.#unindex(entry, entry.ids[at])
-    for (const caller of entry.callers) if (repeats.includes(caller.at ?? -1)) caller.resolve(entry.states)
+    this.#withdraw(entry, repeats, 'repeat')
+    for (const caller of entry.callers)
+      if (caller.at !== undefined && !entry.isOpen(caller.at)) caller.resolve(entry.states)
+  }
+
+  #withdraw(entry: Entry, indexes: readonly number[], why: Withdrawal): void {
+    for (const at of indexes) {
+      entry.withdraw(at, why)
+      this.#unindex(entry, entry.ids[at])
+    }
   }
 
   #tellAccepted(entry: Entry, caller: Caller): void {

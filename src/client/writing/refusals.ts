@@ -1,6 +1,5 @@
 // What a node's refusal of a request means for its entries (protocol CL9): a pause, a smaller request, another node's turn,
 // or the end of a call.
-import type { MessageId } from '../../types/index.ts'
 import {
   Busy,
   ClientError,
@@ -12,24 +11,10 @@ import {
 } from '../core/errors.ts'
 import type { OneNode } from '../core/options.ts'
 import { pollMs } from '../core/retries.ts'
-import type { MessageState } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
 import type { Link, Sending } from './link.ts'
-import {
-  isSettled,
-  type KnownState,
-  lookUp,
-  lookUpEverywhere,
-  maxMessagesPerRequest,
-  type Surveyed,
-  witnessesNeeded,
-} from './lookup.ts'
-
-/** An entry's messages in a request. */
-export interface Part {
-  readonly entry: Entry
-  readonly indexes: readonly number[]
-}
+import { type KnownState, lookUp, lookUpEverywhere, maxMessagesPerRequest } from './lookup.ts'
+import { confirmed, idsOf, type Part, settleAll } from './verdicts.ts'
 
 /** @returns `stale` if the link needs a newer anchor. @throws the error, if it is a failure of the node. */
 export async function onRefusal(
@@ -48,11 +33,12 @@ export async function onRefusal(
   if (error.status === 403) link.refuse(alike(link, entry, index), withOutcome(error, {}) as ClientError)
   if (!isInvalid(error)) return void link.refuse([entry], own)
   if (link.isProving) link.isDoubted = true
-  if (entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined)
-    await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
-  // With a genesis file, one node's word does not undo another's acknowledgement, or its own.
-  else if (entry.isAcknowledged && link.isDoubted) link.refuse([entry], own)
-  else await giveUp(link.sending, new Map([[entry, own]]))
+  const isExpiry = entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined
+  if (isExpiry) await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
+  // A message that is still open would get the same refusal. With a genesis file, one node's word also does not undo
+  // another's acknowledgement, or its own.
+  if (isExpiry ? entry.isOpen(index) : entry.isAcknowledged && link.isDoubted) link.refuse([entry], own)
+  else if (!isExpiry) await giveUp(link.sending, new Map([[entry, own]]))
   return undefined
 }
 
@@ -99,12 +85,22 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
 }
 
 /** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */
-function onTooOld(link: Link, error: TooOldToResend): 'stale' | undefined {
+async function onTooOld(link: Link, error: TooOldToResend): Promise<'stale' | undefined> {
+  const { sending } = link
   const isOld = (entry: Entry) => (entry.copies > 0 ? entry.since : entry.earlierSince) < error.minSince
   const old = [...link.due].filter(isOld)
+  for (const entry of old) entry.tooOldSinceMs ??= sending.context.now()
+  const overdue = old.filter((entry) => isOverdue(sending, entry))
+  if (overdue.length > 0) await giveUp(sending, new Map(overdue.map((entry) => [entry, error])))
   if (old.length > 0) return void link.refuse(old, error)
   if (link.hasAcknowledged) return 'stale'
   throw error
+}
+
+/** With a genesis file, a node that only says that an entry is pending must not hold up the later ones without end. It can
+ *  have made the entry too old for all others, by hiding the latest blocks from the client. */
+function isOverdue({ anchor, context }: Sending, { tooOldSinceMs = Infinity }: Entry): boolean {
+  return anchor.sets !== undefined && context.now() - tooOldSinceMs > context.busyTimeoutMs
 }
 
 /** A node has refused the resend of a message that has expired. That also decides all later expiries up to its tip: those
@@ -155,7 +151,7 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
       (each): KnownState => (each.state === 'final' ? each : { ...each, state: 'unknown' }),
     )
     settleAll({ queue, node: error.node }, [part], finals)
-    if (!states.some(({ state }) => state === 'pending')) {
+    if (isOverdue(sending, entry) || !states.some(({ state }) => state === 'pending')) {
       queue.drop(entry, error)
       continue
     }
@@ -166,58 +162,5 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
     // A node accepts a group again once the batch that holds it is final.
     const mayPass = error.problemCode === 'not-a-group' && nowMs - entry.stuckSinceMs < context.busyTimeoutMs
     if (!entry.isAcknowledged && !mayPass) queue.fail(entry, error)
-  }
-}
-
-/** With a genesis file, one node's word does not end a message, because the program may then sign it again. An expiry counts
- *  once the anchor has passed it, and two nodes that have reached it lack the message. Any other such word is only that
- *  node's refusal. */
-export async function confirmed(
-  link: Link,
-  parts: readonly Part[],
-  states: readonly KnownState[],
-): Promise<readonly KnownState[]> {
-  const { context, anchor } = link.sending
-  const { node } = link
-  const isNegative = ({ state }: KnownState) => state === 'expired' || state === 'refused'
-  if (anchor.sets === undefined || !states.some(isNegative)) return states
-  await link.ask((own) => anchor.update(own))
-  const ids = states.filter(isNegative).map(({ id }) => id)
-  const surveyed = await lookUpEverywhere(context, anchor, ids)
-  const messages = parts.flatMap(({ entry, indexes }) => indexes.map((at) => ({ entry, at })))
-  return states.map((known, position): KnownState => {
-    if (!isNegative(known)) return known
-    const { best, absentUpTo } = surveyed.get(known.id) as Surveyed
-    if (best.state === 'final') return best
-    const { entry, at } = messages[position] as (typeof messages)[number]
-    const expiresAt = entry.fieldsOf(at).expiresAt ?? Infinity
-    const witnessCount = absentUpTo.filter((height) => height >= expiresAt).length
-    if (known.state === 'expired' && expiresAt <= anchor.height && witnessCount >= witnessesNeeded(context))
-      return known
-    const why = typeof known.reason === 'string' ? `: ${known.reason}` : ''
-    const sentence = `only ${node} reports the message as ${known.state}${why}`
-    link.revoke(entry, new ClientError('refused', sentence, { node, index: at }))
-    return { id: known.id, state: 'pending' }
-  })
-}
-
-export function idsOf(parts: readonly Part[]): MessageId[] {
-  return parts.flatMap(({ entry, indexes }) => indexes.map((at) => (entry.states[at] as MessageState).id))
-}
-
-/** Records the settled ones of the parts' states. */
-export function settleAll(
-  { queue, node }: Pick<Sending, 'queue'> & { readonly node: string },
-  parts: readonly Part[],
-  states: readonly KnownState[],
-): void {
-  let position = 0
-  for (const { entry, indexes } of parts) {
-    const settled = new Map<number, MessageState>()
-    for (const at of indexes) {
-      const known = states[position++] as KnownState
-      if (isSettled(known)) settled.set(at, known)
-    }
-    queue.settle(entry, node, settled)
   }
 }

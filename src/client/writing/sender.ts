@@ -122,11 +122,7 @@ export class Sender implements Sending {
     )
     clearInterval(timer)
     call.abort()
-    const failed = entries.flatMap((entry, number) => {
-      const isLost = ({ state }: MessageState, at: number) =>
-        state === 'pending' ? results[number]?.status === 'rejected' && entry.isOpen(at) : state !== 'final'
-      return entry.states.filter(isLost).map(({ id }) => id)
-    })
+    const failed = entries.flatMap((entry, at) => entry.idsNotFinal(results[at]?.status === 'fulfilled'))
     const ids = [...new Set([...lostBefore, ...queue.lost.keys(), ...failed])]
     queue.lost.clear()
     if (ids.length === 0) return

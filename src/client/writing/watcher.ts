@@ -5,7 +5,7 @@ import { pollMs } from '../core/retries.ts'
 import type { Entry } from './entry.ts'
 import type { Link } from './link.ts'
 import { lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
-import { confirmed, idsOf, type Part, settleAll } from './refusals.ts'
+import { confirmed, idsOf, type Part, settleAll } from './verdicts.ts'
 
 /** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
 const holdMs = 1_000

@@ -20,7 +20,8 @@ import type { MessageState } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
 import { type Link, patienceMs, requestBytesMax } from './link.ts'
 import { lookUp, watermarkOf } from './lookup.ts'
-import { idsOf, onRefusal, type Part } from './refusals.ts'
+import { onRefusal } from './refusals.ts'
+import { idsOf, type Part } from './verdicts.ts'
 
 /** After this time without traffic, the anchor is too old to say how old a new message is. */
 const idleMs = 10_000
@@ -134,9 +135,7 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
     }
     readReceipt?.(reply)
     const listed = duplicatesByPart(context, reply, parts)
-    const minHeight = reply.minHeight ?? 1
-    for (const [at, { entry }] of parts.entries()) entry.noteListed(listed[at] ?? [], minHeight)
-    await findEarlierCopies(context, link, parts, { listed, minHeight })
+    await findEarlierCopies(context, link, parts, { listed, minHeight: reply.minHeight ?? 1 })
     outcome = undefined
     onAcknowledged(link, parts, reply, listed)
     return reply
