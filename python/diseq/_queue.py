@@ -140,9 +140,11 @@ class Queue:
             link.progress_at = earlier.progress_at
         self.link, link.due = link, OrderedDict.fromkeys(each for each in self.entries if each not in link.held)
 
-    def may_try_sibling(self, link: Link) -> bool:
-        """Whether a load balancer at the link's address may have a node that has not had its turn."""
-        return link.node.is_balanced() and link.identity not in self.left and len(self.left) < BALANCER_TRIES
+    def may_try_sibling(self, link: Link, error: Error) -> bool:
+        """Whether a load balancer at the link's address may have a node that has not had its turn. Before messages are
+        given up as too old, it is worth finding out whether there is a load balancer."""
+        is_balanced = link.node.may_be_balanced() if error._min_since else link.node.is_balanced()
+        return is_balanced and link.identity not in self.left and len(self.left) < BALANCER_TRIES
 
     def obstacles(self, link: Link) -> Iterator[tuple[QueueEntry, QueueEntry | None]]:
         """Each entry that the node lacks, with the one that holds it up. That is itself if it is paused there, or if it

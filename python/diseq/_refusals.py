@@ -50,7 +50,7 @@ class Refusals:
         else:
             refused = []
         is_for_address = not isinstance(error, BusyError) and not is_invalid(error)
-        if not refused or (is_for_address and self._queue.may_try_sibling(link)):
+        if not refused or (is_for_address and self._queue.may_try_sibling(link, error)):
             raise error
         for entry in refused:
             entry.refusals.update(dict.fromkeys(nodes, error))

@@ -221,7 +221,7 @@ class Writer:
         # other nodes. Without progress that is limited, or a faulty node could keep the others from getting a turn.
         left, url = self._queue.left, link.node.url
         is_outdated = (error.code == 'other-node' or error._min_since) and url not in left
-        if is_outdated or self._queue.may_try_sibling(link):
+        if is_outdated or self._queue.may_try_sibling(link, error):
             self._queue.link = None
             left.update(dict.fromkeys([link.identity, url] if is_outdated else [link.identity], time.monotonic()))
         else:

@@ -214,7 +214,7 @@ export class Queue {
    *  its call leaves no record, so that a retry fails in the same way. */
   #refuseRepeats(entry: Entry, node: string): void {
     const repeats = this.refusesRepeats ? entry.repeats : []
-    const call = repeats.length > 0 && entry.callers.values().find(({ onAccepted }) => onAccepted)
+    const call = repeats.length > 0 && [...entry.callers].find(({ onAccepted }) => onAccepted)
     if (!call) return
     call.reject(errorForRepeats(entry, node, repeats))
     this.#withdraw(entry, repeats, 'repeat')

@@ -13,8 +13,8 @@ export default [
     name: 'python-failover-resends-nothing',
     patch: {
       file: queue,
-      from: 'link, self.entries.copy()',
-      to: 'link, OrderedDict.fromkeys(each for each in self.entries if each.call)',
+      from: 'for each in self.entries if each not in link.held)',
+      to: 'for each in self.entries if each.call)',
     },
     killedBy: 'a node that failed gets everything again when the client returns to it',
   },

@@ -109,7 +109,7 @@ export default [
   {
     name: 'older-download-replaces-database',
     patch: { file: 'storage/joined-store.ts', from: 'into.tip.height <= from.tip.height', to: 'false' },
-    killedBy: 'damaged or not ahead is removed',
+    killedBy: 'damaged, not ahead or no longer wanted is removed',
   },
   {
     name: 'salvage-overwrites-unlisted-table',
