@@ -1,5 +1,6 @@
 // Bounds-checked reader for the canonical encoding. Checks every length against the remaining input before allocating,
 // so a short frame that claims a large list costs nothing.
+import { readU32 } from '../util/bytes.ts'
 import { bytesToHex } from '../util/hex.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -35,12 +36,10 @@ let lastText: { readonly bytes: Uint8Array; readonly text: string } | undefined
 
 export class ByteReader {
   readonly #bytes: Uint8Array
-  readonly #view: DataView
   #at = 0
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
   /** Offset of the next byte. */
@@ -49,22 +48,23 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#view.getUint8(this.#take(1))
+    return this.#bytes[this.#take(1)] ?? 0
   }
 
   u16(): number {
-    return this.#view.getUint16(this.#take(2))
+    const at = this.#take(2)
+    return ((this.#bytes[at] ?? 0) << 8) | (this.#bytes[at + 1] ?? 0)
   }
 
   u32(): number {
-    return this.#view.getUint32(this.#take(4))
+    return readU32(this.#bytes, this.#take(4))
   }
 
   u64(): number {
     const at = this.#take(8)
-    const high = this.#view.getUint32(at)
+    const high = readU32(this.#bytes, at)
     if (high > 0x1f_ffff) throw new DecodeError('integer of 2^53 or more')
-    return high * 0x1_0000_0000 + this.#view.getUint32(at + 4)
+    return high * 0x1_0000_0000 + readU32(this.#bytes, at + 4)
   }
 
   /** A view of the next bytes, not a copy. */

@@ -168,15 +168,6 @@ export function consume(options: ConsumeOptions | SelectionOptions): AsyncGenera
   return guarded(readItems(options))
 }
 
-async function* readItems(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
-  requireKnownOptions('consume', options, optionNames)
-  const { nodes, signal } = options
-  const until = timeOf(options.until ?? undefined, 'until')
-  const to = await lastBlockOf(options, until)
-  const isWhole = yield* readUntilAborted({ ...options, to }, until)
-  if (!isWhole && to !== Infinity) throw cancelled(parseNode(nodes[0] ?? '').url, signal)
-}
-
 /** The option `to`, or the height that `until` stands for. @throws RangeError, ClientError */
 async function lastBlockOf(
   options: ConsumeOptions | SelectionOptions,
@@ -189,12 +180,12 @@ async function lastBlockOf(
   return (await firstBlockAt(options, subjectOf(options), until)).height - 1
 }
 
-/** @returns whether it has read the whole range. */
-async function* readUntilAborted(
-  options: ConsumeOptions | SelectionOptions,
-  until: number | undefined,
-): AsyncGenerator<Item, boolean> {
-  const { trust, from = 1, to = Infinity, signal } = options
+/** It is a single generator, because each level of delegation costs several promises per item. */
+async function* readItems(given: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
+  requireKnownOptions('consume', given, optionNames)
+  const until = timeOf(given.until ?? undefined, 'until')
+  const options = { ...given, to: await lastBlockOf(given, until) }
+  const { trust, from = 1, to, signal } = options
   const subject = subjectOf(options)
   requireEnd(to)
   const senders = sendersOf(options.senders)
@@ -204,13 +195,13 @@ async function* readUntilAborted(
     stored === undefined
       ? await firstPosition(options, { from, since }, (height) => startOf(trust, subject, height))
       : positionOf(trust, subject, stored)
-  if (position === undefined) return false
+  if (position === undefined) return requireNotCutShort(options)
   let cursor = withPin({ since, ...position.cursor }, position.cursor.pin)
   // Such a start may be later at the next run, so the caller needs a cursor even if the range is empty.
   const needsCursor = stored === undefined && (from === 'latest' || since > 0)
   let isFirst = true
   try {
-    for await (const { page, lag, isLast } of stepsAfter(position, { ...options, to }, needsCursor)) {
+    for await (const { page, lag, isLast } of stepsAfter(position, options, needsCursor)) {
       if (isFirst) warnOfTypos(cursor, page, options)
       isFirst = false
       if (page !== undefined) {
@@ -218,21 +209,26 @@ async function* readUntilAborted(
         options.onTrust?.(page.trust)
         cursor = cursorSince(cursor, page)
         for (const item of itemsOf(page, cursor, senders())) {
-          if (signal?.aborted) return false
+          if (signal?.aborted) return requireNotCutShort(options)
           cursor = item.cursor
           yield item
         }
         cursor = cursorAfter(page, cursor)
       }
       const progress = progressAt(cursor, await lag())
-      if (signal?.aborted) return false
+      if (signal?.aborted) return requireNotCutShort(options)
       if (!isBeforeStart(cursor, since)) yield progress
-      if (isLast) return true
+      if (isLast) return
     }
-    return !signal?.aborted
+    requireNotCutShort(options)
   } catch (error) {
     throw errorAt(cursor, error)
   }
+}
+
+/** Call when a consumer ends early. A quiet end at the signal would pass for the whole of a range. @throws ClientError */
+function requireNotCutShort({ nodes, to, signal }: Pick<ConsumeOptions, 'nodes' | 'to' | 'signal'>): void {
+  if (signal?.aborted && to !== Infinity) throw cancelled(parseNode(nodes[0] ?? '').url, signal)
 }
 
 /** A stored cursor overrides `since`. @throws RangeError */
@@ -332,9 +328,15 @@ function itemOf(
       reason: verdict.reason,
       cursor,
     }
-  if (!verdict.ok) return { kind: 'message', number, height, time, index, id, namespace, ...message, cursor }
+  const { data, timestamp, expiresAt } = message
+  // Spreading the message would take longer than the rest of this function.
+  const item: MessageItem =
+    expiresAt === undefined
+      ? { kind: 'message', number, height, time, index, id, namespace, data, timestamp, cursor }
+      : { kind: 'message', number, height, time, index, id, namespace, data, timestamp, expiresAt, cursor }
+  if (!verdict.ok) return item
   const { ok: _, ...sender } = verdict
-  return { kind: 'message', number, height, time, index, id, namespace, ...message, ...sender, cursor }
+  return Object.assign(item, sender)
 }
 
 /** Only a missing option turns the filter off. @throws RangeError */
