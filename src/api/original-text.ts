@@ -5,7 +5,11 @@ import type { Message, PublicKey } from '../types/index.ts'
 import { jsonPieces } from './pieces.ts'
 import type { BlockView, SignedSubmission, StateRootView } from './ports.ts'
 
-const decimals = Array.from({ length: 256 }, (_, byte) => Buffer.from(String(byte), 'latin1'))
+const decimals = Array.from({ length: 256 }, (_, byte) => String(byte))
+const digitCounts = Uint8Array.from(decimals, ({ length }) => length)
+/** Each byte's digits, a comma and at least one space. */
+const itemBytes = 5
+const items = Buffer.from(decimals.map((digits) => `${digits},`.padEnd(itemBytes)).join(''))
 
 /** `[1, 2, 3]`, as Rust prints a `Vec<u8>`. */
 export function debugBytes(bytes: Uint8Array): string {
@@ -73,17 +77,16 @@ function secondsOf(timeMs: number): number {
   return Math.floor(timeMs / 1000)
 }
 
-/** Writes digit by digit into one buffer. A block's data is megabytes, and `join` takes ten times as long. */
-function decimalList(bytes: Uint8Array, separator: string): string {
-  const text = Buffer.allocUnsafe(2 + bytes.length * (3 + separator.length))
-  text[0] = 0x5b
+/** Writes into one buffer, without a branch that depends on the data. A block's data is megabytes, and `join` takes many
+ *  times as long. */
+function decimalList(bytes: Uint8Array, separator: ',' | ', '): string {
+  const text = Buffer.allocUnsafe(1 + itemBytes * bytes.length)
   let at = 1
   for (let index = 0; index < bytes.length; index += 1) {
-    if (index > 0)
-      for (let part = 0; part < separator.length; part += 1) text[at++] = separator.charCodeAt(part)
-    const digits = decimals[bytes[index] ?? 0] as Buffer
-    for (let digit = 0; digit < digits.length; digit += 1) text[at++] = digits[digit] as number
+    const byte = bytes[index] ?? 0
+    // The next item overwrites what this one does not need.
+    for (let part = 0; part < itemBytes; part += 1) text[at + part] = items[itemBytes * byte + part] ?? 0
+    at += (digitCounts[byte] ?? 0) + separator.length
   }
-  text[at++] = 0x5d
-  return text.toString('latin1', 0, at)
+  return `[${text.toString('latin1', 1, at - separator.length)}]`
 }

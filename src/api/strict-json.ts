@@ -24,6 +24,8 @@ const shortTextBytes = 12
 const skippedPerStep = 1_024
 const maxU32 = 0xffff_ffff
 const utf8 = new TextDecoder('utf-8', { fatal: true })
+/** Holds a short array until its length is known, which saves an allocation. */
+const scratch = new Uint8Array(4_096)
 const numberForm = /^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$/
 
 const quote = 0x22
@@ -118,12 +120,14 @@ class StrictReader {
     if (this.#peek() !== openList) throw this.#otherThan('an array of bytes', name)
     this.#at += 1
     // A byte takes at least a digit and a comma.
-    const bytes = new Uint8Array(Math.min(this.#arrayMaxBytes, (this.#bytes.length - this.#at + 1) >> 1))
+    const countMax = Math.min(this.#arrayMaxBytes, (this.#bytes.length - this.#at + 1) >> 1)
+    const bytes = countMax <= scratch.length ? scratch : new Uint8Array(countMax)
     let count = 0
+    const itemName = () => `${name}[${count}]`
     while (this.#hasItem(closeList, count === 0)) {
       if (count === this.#arrayMaxBytes)
         throw new JsonFault('size', `The body is too large: ${name} has more than ${count} bytes.`)
-      bytes[count] = this.#integer(255, () => `${name}[${count}]`)
+      bytes[count] = this.#integer(255, itemName)
       count += 1
     }
     return bytes.slice(0, count)

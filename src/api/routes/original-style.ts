@@ -54,6 +54,12 @@ export function sendText(reply: FastifyReply, text: string | Buffer): FastifyRep
   return reply.header('content-type', plainText).send(text)
 }
 
+/** Like `sendText`, for an async handler to return. It is cheaper for the same reason as `asJson`. */
+export function asText(reply: FastifyReply, text: string): string {
+  reply.header('content-type', plainText)
+  return text
+}
+
 /** Parses a usual body at once, and the rest of any other within the read budget. @throws ReadRefused */
 export async function parseInTurn<T>(reply: FastifyReply, steps: Steps<T>): Promise<T> {
   const first = steps.next()

@@ -11,6 +11,7 @@ import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
 import { jsonBodySteps, readJsonBytes, schemaOfShape } from '../strict-json.ts'
 import {
+  asText,
   listReply,
   originalRoute,
   parseInTurn,
@@ -54,7 +55,7 @@ function addSchedule(scope: FastifyInstance, context: ApiContext): void {
       const read = await parseInTurn(reply, steps)
       const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
       await submitBody(context, request, [message])
-      return sendText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
+      return asText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
     },
   )
 }

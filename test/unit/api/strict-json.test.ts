@@ -192,3 +192,11 @@ test('skips unknown values in steps, and reads a usual body in one', () => {
     assert.deepEqual(contentOf(text), { data: [7], timestamp: 1 })
   }
 })
+
+test('a byte array of any length has memory of its own', () => {
+  const arrays = [0, 1, 4_095, 4_096, 4_097, 2].map((length, at) => new Uint8Array(length).fill(at + 1))
+  assert.deepEqual(
+    arrays.map((bytes) => readJsonBytes(Buffer.from(`[${bytes.join()}]`))),
+    arrays.map((value) => ({ ok: true, value })),
+  )
+})
