@@ -1,5 +1,6 @@
 // What a program gets through the shipped client, beside NATS JetStream through its own:
 // `npm run bench:application -- --help`. docs/performance.md has the figures.
+import { setTimeout as pause } from 'node:timers/promises'
 import { Command } from 'commander'
 import { usageOf } from '../src/load/processes.ts'
 import { integerOption } from '../src/cli/command.ts'
@@ -53,15 +54,25 @@ function cpuOf({ processes }: System): readonly [number, number] {
   ]
 }
 
+/** A message is final before every node has stored and indexed it. Gives up after ten seconds. */
+async function untilIdle(system: System): Promise<void> {
+  for (let round = 0; round < 40; round++) {
+    const [before] = cpuOf(system)
+    await pause(250)
+    if (!(cpuOf(system)[0] - before > 0.025)) return
+  }
+}
+
 async function measure(system: System): Promise<void> {
   const client = await system.connect()
   const wanted = Object.entries(programs).filter(([name], at) => at === 0 || name.match(options.only ?? ''))
-  await wanted[0]?.[1]({ system, client, topic: 'warm-up', seconds: options.warmUp, begin: () => undefined })
+  await wanted[0]?.[1]({ system, client, topic: 'warm-up', seconds: options.warmUp, begin: async () => {} })
   let arraysRate: number | undefined
   for (const [at, [name, program]] of wanted.entries()) {
     const now = () => ({ ms: performance.now(), cpu: cpuOf(system) })
     let start = now()
-    const begin = () => {
+    const begin = async () => {
+      await untilIdle(system)
       start = now()
     }
     const handled = await program({ system, client, topic: `topic${at}`, seconds: options.duration, begin })

@@ -8,8 +8,8 @@ export interface Run {
   readonly client: Connection
   readonly topic: string
   readonly seconds: number
-  /** Restarts the measurement, after preparations. */
-  readonly begin: () => void
+  /** Restarts the measurement, once the nodes have finished the work that preparations have caused. */
+  readonly begin: () => Promise<void>
 }
 
 /** The number of messages handled, and each one's latency if that is of interest. */
@@ -92,7 +92,7 @@ async function read(
 async function replicate(run: Run, messages: number): Promise<Handled | undefined> {
   if (run.client.replicate === undefined) return undefined
   await many(run, arrayMessages, (count) => count < messages)
-  run.begin()
+  await run.begin()
   const sizes: number[] = []
   let applied = 0
   await run.client.replicate(run.topic, (number) => {
@@ -124,7 +124,7 @@ export const programs: Record<string, (run: Run) => Promise<Handled | undefined>
     (await client.sign?.(topic, dataOf(signedMessages))) && { count: signedMessages },
   '`consume`, catching up': async (run) => {
     await many(run, arrayMessages, (count) => count < backlogMessages)
-    run.begin()
+    await run.begin()
     return read(run, (_, count) => count === backlogMessages)
   },
   '`replicate`, catching up': (run) => replicate(run, backlogMessages),
@@ -132,7 +132,7 @@ export const programs: Record<string, (run: Run) => Promise<Handled | undefined>
     const send = await run.client.sign?.(run.topic, dataOf(signedMessages))
     if (send === undefined) return undefined
     await send()
-    run.begin()
+    await run.begin()
     return read(run, (_, count) => count === signedMessages)
   },
   'from `send` to `consume`, at the maximum': async (run) => {
