@@ -14,8 +14,10 @@ declare module 'fastify' {
      *  - `monitoring`: the node's health, and nothing of any message.
      *  - `namespaces`: only those that its `namespace` parameters name, or everything if there are none.
      *  - `prefix`: only the namespaces that start with its `prefix` parameter.
-     *  - `patterns`: only the namespaces that match `patternsOf` the request. */
-    shows?: 'public' | 'write' | 'chain' | 'monitoring' | 'namespaces' | 'prefix' | 'patterns'
+     *  - `patterns`: only the namespaces that match `patternsOf` the request.
+     *  - `membership`: who has or wants access. It requires the right to read everything, but the operator needs it also
+     *    while the node serves no messages. */
+    shows?: 'public' | 'membership' | 'write' | 'chain' | 'monitoring' | 'namespaces' | 'prefix' | 'patterns'
   }
   interface FastifyRequest {
     caller: Caller
@@ -90,6 +92,7 @@ export function patternsOf(request: FastifyRequest): readonly string[] | undefin
 function needsOf(request: FastifyRequest): readonly Need[] {
   const { shows = 'all' } = request.routeOptions.config
   if (shows === 'public') return []
+  if (shows === 'membership') return request.caller.hasHomeToken ? [] : ['all']
   if (shows === 'patterns') return ['chain', ...(patternsOf(request) ?? []).map(needOfPattern)]
   if (shows !== 'namespaces' && shows !== 'prefix') return [shows]
   const named = parametersOf(request, shows === 'prefix' ? shows : 'namespace')

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { statusOf } from '../support/chains.ts'
 import { waitForReady } from '../support/cluster.ts'
-import { Operators } from '../support/operators.ts'
+import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -44,6 +44,8 @@ test('a network becomes permissioned node by node, and replaces a validator thro
   const late = [await ben.get('/v1/blocks/1'), await ben.post('/v1/messages', { data: btoa('late') })]
   for (const { status, text } of late)
     assert.deepEqual([status, /validator has been removed/.test(text)], [503, true], text)
+  assert.match((await diseq(['access', '--home', ben.home])).out, /^\(no token\) +none +none/m)
+  assert.equal((await diseq(['validators', 'requests', '--home', ben.home])).code, 0)
   await network.finalize('after the removal', dora)
   assert.ok(!dora.log.some((line) => line.includes('disconnected a former validator')))
   assert.deepEqual(await warningsOf(anna), ['former-validator-allowed'])

@@ -60,7 +60,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
       200: json('`reads` and `writes` list namespaces, in which a final `*` matches any rest.', accessSchema),
     },
   }
-  scope.get('/v1/operator/access', { schema: access, onRequest: requireHomeToken }, (_request, reply) =>
+  scope.get('/v1/operator/access', { schema: access, ...operatorOnly }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.access())),
   )
 
@@ -84,7 +84,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.post<{ Body: { request: string; signature: string } }>(
     '/v1/operator/incoming',
-    { schema: incoming, onRequest: requireHomeToken },
+    { schema: incoming, ...operatorOnly },
     async ({ body }, reply) => {
       const result = await ports.admitIncoming(
         Buffer.from(body.request, 'base64'),
@@ -104,13 +104,15 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.post<{ Body: { logLevel: (typeof logLevels)[number] } }>(
     '/v1/operator/log-level',
-    { schema: level, onRequest: requireHomeToken },
+    { schema: level, ...operatorOnly },
     (request, reply) => {
       ports.setLogLevel(request.body.logLevel)
       return sendJson(reply, JSON.stringify({ logLevel: request.body.logLevel }))
     },
   )
 }
+
+const operatorOnly = { config: { shows: 'membership' }, onRequest: requireHomeToken } as const
 
 async function requireHomeToken({ caller }: FastifyRequest): Promise<void> {
   if (caller.hasHomeToken) return

@@ -76,7 +76,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     anonymousPeers: network.guards.isPermissioned
       ? nothing
       : rightsOf({ ...accounts.anonymousPeers.terms, read: 'all' }),
-    anonymousClients: rightsOf(accounts.anonymousClients.terms),
+    anonymousClients: accounts.isOutgoing ? nothing : rightsOf(accounts.anonymousClients.terms),
     refusedPeers: network.refused().map(({ peer, ...sighting }) => ({ peerId: peer, ...sighting })),
     refusedTokens: accessRecord.tokens.refusals,
   }
@@ -163,7 +163,9 @@ function accountsWithTokens(sources: Sources): AccessView['accounts'] {
       admitsEntry(accounts.stateOfOwner(terms.owner)) && !tokens.every((hash) => accounts.held.has(hash))
     return {
       name,
-      ...(isAdmitted ? { reads: [...new Set([...reads, ...ofAnybody])], writes } : nothing),
+      ...(isAdmitted && !accounts.isOutgoing
+        ? { reads: [...new Set([...reads, ...ofAnybody])], writes }
+        : nothing),
       owner,
       monitors: isAdmitted && grants(terms, 'monitoring'),
       tokenCount: tokens.length,

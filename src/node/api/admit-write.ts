@@ -2,6 +2,7 @@
 import type { Accounts } from '../../accounts/index.ts'
 import { type ApiPorts, isLoopback, type Submission, type SubmitRefusal } from '../../api/index.ts'
 import { requestsNamespace } from '../../membership/board.ts'
+import { validatorsNamespace } from '../../membership/collect.ts'
 import type { ChainReplica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
@@ -66,8 +67,11 @@ export function admitWrites(
   // A write that outlasts a stall is still stored, so it is charged inside the wait for the disk.
   const chargeAndStore = chargeWrites({ submitMessages: store, messageStates }, accounts, replica.head)
   return (messages, context) => {
-    // A removed validator can still sign a request that lets it return.
-    if (accounts.isOutgoing && messages.some(({ namespace }) => namespace !== requestsNamespace))
+    // A removed validator can still sign and submit a request that lets it return.
+    if (
+      accounts.isOutgoing &&
+      messages.some(({ namespace }) => namespace !== requestsNamespace && namespace !== validatorsNamespace)
+    )
       return Promise.resolve(removed)
     const refusal = stranding.refusal ?? lost.refusal ?? writeWatch.refusal
     if (refusal !== undefined) return Promise.resolve(refusal)
