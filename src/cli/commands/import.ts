@@ -14,13 +14,13 @@ import { addHomeOfNode } from '../home-node.ts'
 import { progressLine } from '../progress-line.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
-import { wasImported } from './import/earlier-import.ts'
+import { wasSent } from './import/earlier-import.ts'
 import { Nodes } from './import/nodes.ts'
 import { type Format, formatOf, formats, rowsOf } from './import/rows.ts'
 import { Snapshot } from './import/snapshot.ts'
 import { type Destination, RowDigest, type State, StateFile } from './import/state.ts'
 import { type Survey, surveyOf } from './import/survey.ts'
-import { transfer } from './import/transfer.ts'
+import { timestampOf, transfer } from './import/transfer.ts'
 import { requireNamespace } from './send/message-input.ts'
 
 interface Options extends CommonOptions {
@@ -33,6 +33,9 @@ interface Options extends CommonOptions {
   readonly state?: string
   readonly again?: true
 }
+
+/** How far back a signed import without a state is looked for. Each possible expiry costs a signature. */
+const searchedBlocks = 10_000_000
 
 export function addImportCommand(program: Command, context: Context): void {
   const description =
@@ -176,11 +179,18 @@ async function startOf(given: {
       )
   }
   if (stored !== undefined) return stored
-  if (!isAgain && (await wasImported(nodes, survey, { height: anchor.height, isSigned })))
+  const first = { text: survey.first.text, timestamp: timestampOf(survey.nonce, 0), isSigned }
+  const range = {
+    from: Math.max(1, anchor.height - searchedBlocks),
+    to: anchor.height,
+    isPruningAllowed: true,
+  }
+  // Nobody can tell a copy from new events with the same content, so the user must say which.
+  if (!isAgain && (await wasSent(nodes, first, range)))
     throw new Failure(
-      `${path} begins with the rows of an earlier import; to continue that one, name its state file with --state; to send them a second time, pass --again`,
+      `${path} begins with the same row as an earlier import; to continue that one, name its state file with --state; if all rows are new events, pass --again`,
     )
-  const nonce = isAgain ? randomInt(2 ** 32) : (survey.nonces.at(-1) as number)
+  const nonce = isAgain ? randomInt(2 ** 32) : survey.nonce
   return { ...destination, nonce, anchor, final: new RowDigest().prefix() }
 }
 

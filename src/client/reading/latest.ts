@@ -18,7 +18,7 @@ export interface Report {
   readonly node: string
   readonly firstHeight: number
   readonly height: number
-  readonly status: NodeStatus & { readonly isBehind?: boolean }
+  readonly status: NodeStatus & { readonly isBehind?: boolean; readonly isAtTip?: boolean }
 }
 
 /** @throws ClientError */

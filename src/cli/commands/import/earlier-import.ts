@@ -1,36 +1,25 @@
-// Recognizes a file that was imported before, although it has no state file: it was copied or renamed, or the state is
-// lost. Nobody can tell that from new events with the same content, so the import refuses, and lets the user say which.
-import type { Nodes } from './nodes.ts'
-import type { Survey } from './survey.ts'
-import { expiryAfter, expiryStepBlocks, timestampOf } from './transfer.ts'
+// Recognizes a row that was sent although the state does not say so: the file was copied or renamed, or its state is lost
+// or outdated.
+import { expiriesBetween } from './expiries.ts'
+import type { Chain, Range } from './ports.ts'
 
-/** How far back a signed import is looked for. Each expiry costs a signature for each nonce, so this takes seconds. */
-const searchedBlocks = 10_000_000
 /** Keeps few copies of a large row in memory. */
 const lookupMax = { messages: 5_000, length: 8 * 1024 * 1024 }
 
-/** Whether a node has the first row as any message that an import of this file, or of its beginning, would have made. */
-export async function wasImported(
-  nodes: Nodes,
-  { first, nonces }: Survey,
-  { height, isSigned }: { readonly height: number; readonly isSigned: boolean },
+/** Whether a node has any message that an import would have made of this row in the blocks of `range`.
+ *  @throws as `Chain.knowsAny` */
+export async function wasSent(
+  chain: Chain,
+  row: { readonly text: string; readonly timestamp: number; readonly isSigned: boolean },
+  range: Range & { readonly isPruningAllowed?: boolean },
 ): Promise<boolean> {
-  const candidates = (isSigned ? expiriesUpTo(height) : [undefined]).flatMap((expiresAt) =>
-    nonces.map((nonce) => ({ timestamp: timestampOf(nonce, 0), expiresAt })),
-  )
-  const step = Math.min(lookupMax.messages, Math.ceil(lookupMax.length / first.text.length))
-  for (let at = 0; at < candidates.length; at += step) {
-    const messages = candidates
-      .slice(at, at + step)
-      .map(({ timestamp, expiresAt }) => nodes.messageOf(first.text, timestamp, expiresAt))
-    if (await nodes.knowsAny(await Promise.all(messages))) return true
+  const { text, timestamp, isSigned } = row
+  const expiries = isSigned ? expiriesBetween(range.from - 1, range.to) : [undefined]
+  const needed = range.isPruningAllowed ? { from: range.to + 1, to: range.to } : range
+  const step = Math.min(lookupMax.messages, Math.ceil(lookupMax.length / text.length))
+  for (let at = 0; at < expiries.length; at += step) {
+    const messages = expiries.slice(at, at + step).map((each) => chain.messageOf(text, timestamp, each))
+    if (await chain.knowsAny(await Promise.all(messages), needed)) return true
   }
   return false
-}
-
-/** Newest first. */
-function expiriesUpTo(height: number): number[] {
-  const newest = expiryAfter(height)
-  const length = Math.ceil(Math.min(newest, searchedBlocks) / expiryStepBlocks)
-  return Array.from({ length }, (_, at) => newest - at * expiryStepBlocks)
 }

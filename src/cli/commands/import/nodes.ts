@@ -4,8 +4,9 @@ import { searchBlocks } from '../../../client/consumer/delivery.ts'
 import { anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
 import { consume } from '../../../client/consumer/index.ts'
 import { worstOf } from '../../../client/core/errors.ts'
+import { bodyOf } from '../../../client/core/exchange.ts'
 import { escapeName } from '../../../client/core/names.ts'
-import { type CallContext, callContextOf } from '../../../client/core/options.ts'
+import { type CallContext, callContextOf, type OneNode } from '../../../client/core/options.ts'
 import { requestJson } from '../../../client/core/requests.ts'
 import { retryDuringRestart } from '../../../client/core/retries.ts'
 import { askAll } from '../../../client/core/survey.ts'
@@ -20,6 +21,7 @@ import {
   VerifiedClient,
 } from '../../../client/index.ts'
 import { idOf } from '../../../client/json/outgoing.ts'
+import { isReady, reportOf, Shortfall, untilCaughtUp } from '../../../client/reading/latest.ts'
 import { sizeInBatch } from '../../../codec/index.ts'
 import { senderTrustOf } from '../../../home/senders.ts'
 import type { Trust } from '../../../proofs/index.ts'
@@ -27,7 +29,7 @@ import type { Message } from '../../../types/index.ts'
 import { sinceKey } from '../../../client/writing/options.ts'
 import { Failure } from '../../errors.ts'
 import { groupsOf } from '../send/message-input.ts'
-import type { Chain, Position } from './ports.ts'
+import type { Chain, Position, Range } from './ports.ts'
 import type { Anchor } from './state.ts'
 
 interface Options {
@@ -112,7 +114,7 @@ export class Nodes implements Chain {
 
   async search(
     messages: readonly OutgoingMessage[],
-    range: { readonly from: number; readonly to: number },
+    range: Range,
   ): Promise<readonly (Position | undefined)[]> {
     const { nodes, namespace = '' } = this.#options
     const ids = messages.map((message) => idOf(message) as string)
@@ -123,16 +125,30 @@ export class Nodes implements Chain {
     return ids.map((id) => found.get(id))
   }
 
-  /** Whether any node says that it has one of up to 10,000 messages. */
-  async knowsAny(messages: readonly OutgoingMessage[]): Promise<boolean> {
+  knowsAny(messages: readonly OutgoingMessage[], { from, to }: Range): Promise<boolean> {
     const request = { path: '/v1/messages/states', json: JSON.stringify({ ids: messages.map(idOf) }) }
-    const { answers, errors } = await askAll(this.#context, (node) => requestJson(node, request))
-    if (answers.length === 0) throw worstOf(errors)
-    return answers.some(({ body }) =>
-      (body as { messages?: MessageState[] } | null)?.messages?.some(
-        ({ state }) => state === 'final' || state === 'pending',
-      ),
-    )
+    const ask = async (node: OneNode) => {
+      const report = await reportOf(node)
+      const reply = await requestJson(node, request)
+      const states = bodyOf<{ messages: readonly (MessageState | null)[] }>(reply, 'messages').messages
+      return {
+        ...report,
+        isKnown: states.some((each) => each?.state === 'final' || each?.state === 'pending'),
+        // A node that is cut off may lack blocks without knowing it (protocol CL7).
+        isCurrent: report.height >= to && (isReady(report) || report.status.isAtTip === true),
+      }
+    }
+    const lookUp = async () => {
+      const { answers, errors } = await askAll(this.#context, ask, ({ isCurrent }) => isCurrent)
+      if (answers.length === 0) throw worstOf(errors)
+      if (answers.some(({ isKnown }) => isKnown)) return true
+      const unpruned = answers.filter(({ firstHeight }) => firstHeight <= from)
+      if (unpruned.some(({ isCurrent }) => isCurrent)) return false
+      if (unpruned[0] === undefined) throw prunedFailure(from)
+      const problem = 'cannot tell which rows are final, because it may lack the latest blocks'
+      throw new Shortfall(unpruned[0].node, problem, 'certain')
+    }
+    return retryDuringRestart(this.#context, () => untilCaughtUp(this.#context, lookUp))
   }
 
   /** The latest proven height. It waits for nodes that are below `height`. */

@@ -1,10 +1,16 @@
-// What an import needs from a network. Every result is proven.
+// What an import needs from a network. Every result is proven, except that of `knowsAny`.
 import type { OutgoingMessage } from '../../../client/index.ts'
 import type { Anchor } from './state.ts'
 
 export interface Position {
   readonly height: number
   readonly index: number
+}
+
+/** Heights of blocks, including both ends. */
+export interface Range {
+  readonly from: number
+  readonly to: number
 }
 
 export interface Chain {
@@ -19,8 +25,8 @@ export interface Chain {
    *  a block from `since` on, keeps its position. */
   send(messages: readonly OutgoingMessage[], since: number): AsyncIterable<readonly Position[]>
   /** Each message's position in these blocks, or undefined if none of them has it. @throws if that cannot be told. */
-  search(
-    messages: readonly OutgoingMessage[],
-    range: { readonly from: number; readonly to: number },
-  ): Promise<readonly (Position | undefined)[]>
+  search(messages: readonly OutgoingMessage[], range: Range): Promise<readonly (Position | undefined)[]>
+  /** Whether any node says that one of up to 10,000 messages is final or pending.
+   *  @throws instead of returning false, unless a node that says so is up to date and has the blocks of `range`. */
+  knowsAny(messages: readonly OutgoingMessage[], range: Range): Promise<boolean>
 }

@@ -6,22 +6,17 @@
 // 4. A row counts as final only at a proven position, after that of the row before it.
 // 5. The anchor separates the final rows from the others. No batch is sent unless the chain still has it, and every
 //    write says that its rows may be in any later block, so that a node that has pruned one of those refuses.
+// 6. The state may be an old copy. So a run opens no batch before the nodes have confirmed that its first row was never sent.
 import type { OutgoingMessage } from '../../../client/index.ts'
 import { Failure } from '../../errors.ts'
 import type { Line } from '../../text-lines.ts'
+import { wasSent } from './earlier-import.ts'
+import { expiryOfBatch } from './expiries.ts'
 import type { Chain, Position } from './ports.ts'
-import { RowDigest, type State } from './state.ts'
+import { type Anchor, RowDigest, type State } from './state.ts'
 
 /** A batch takes a round of finality and two synced writes, and must fit into a signature's life. */
 const batchMax = { rows: 5_000, length: 2 * 1024 * 1024 } as const
-
-/** Expiries are multiples of this, so that few are possible, and a search can try them all. */
-export const expiryStepBlocks = 4_096
-
-/** From 2,048 to 6,143 blocks ahead, which leaves a margin on both sides within a signature's 8,192. */
-export function expiryAfter(height: number): number {
-  return Math.ceil(height / expiryStepBlocks + 0.5) * expiryStepBlocks
-}
 
 /** The nonce of the row at `index`. It is never 0, which counts as none. */
 export function timestampOf(nonce: number, index: number): number {
@@ -46,8 +41,16 @@ export async function transfer(rows: AsyncIterable<Line>, start: State, options:
   let state = start
   let batch: Line[] = []
   let length = 0
+  let isStateCurrent = false
   const settleBatch = async () => {
     while (batch.length > 0) {
+      if (state.sent === undefined) {
+        const latest = await chain.latest(state.anchor)
+        if (!isStateCurrent) await requireUnsent(batch[0] as Line, state, latest, chain)
+        isStateCurrent = true
+        state = opened(batch, state, digest, latest)
+        options.save(state)
+      }
       const before = state.final.rows
       state = await settle(batch, state, digest, options)
       batch = batch.slice(state.final.rows - before)
@@ -72,23 +75,32 @@ export async function transfer(rows: AsyncIterable<Line>, start: State, options:
   return state
 }
 
-/** Opens the batch unless it is open already, and closes it once each row is final or never will be. Adds the final
- *  rows to `digest`. */
+/** Rows are sent in order, so the first one after the final rows speaks for all.
+ *  @throws Failure if a run has sent it that the state does not know of. */
+async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Chain): Promise<void> {
+  const timestamp = timestampOf(state.nonce, state.final.rows)
+  const range = { from: state.anchor.height + 1, to: latest.height }
+  if (await wasSent(chain, { text: row.text, timestamp, isSigned: state.sender !== null }, range))
+    throw new Failure(
+      `the state file is outdated: line ${row.line} was sent after it was written; restore the latest one, or find the last row with "diseq follow", and import the later ones from a file of their own`,
+    )
+}
+
+function opened(batch: readonly Line[], closed: State, digest: RowDigest, latest: Anchor): State {
+  const expiry =
+    closed.sender === null ? {} : { expiresAt: expiryOfBatch(closed.anchor.height, latest.height) }
+  return { ...closed, anchor: latest, sent: { ...digest.prefix(batch.map(({ text }) => text)), ...expiry } }
+}
+
+/** Closes the open batch once each row is final or never will be. Adds the final rows to `digest`. */
 async function settle(
   batch: readonly Line[],
-  before: State,
+  state: State,
   digest: RowDigest,
   options: Transfer,
 ): Promise<State> {
   const { chain, save, onProgress } = options
   const texts = batch.map(({ text }) => text)
-  let state = before
-  if (state.sent === undefined) {
-    const anchor = await chain.latest(before.anchor)
-    const expiry = state.sender === null ? {} : { expiresAt: expiryAfter(anchor.height) }
-    state = { ...before, anchor, sent: { ...digest.prefix(texts), ...expiry } }
-    save(state)
-  }
   const { sent, ...closed } = state
   const messages = await Promise.all(
     texts.map((text, at) =>

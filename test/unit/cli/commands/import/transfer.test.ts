@@ -1,9 +1,14 @@
 // The rules of an import, against a model of a network in which anything may happen between two steps.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import {
+  expiriesBetween,
+  expiryAfter,
+  expiryOfBatch,
+} from '../../../../../src/cli/commands/import/expiries.ts'
 import type { Chain, Position } from '../../../../../src/cli/commands/import/ports.ts'
 import { type Anchor, RowDigest, type State } from '../../../../../src/cli/commands/import/state.ts'
-import { expiryAfter, timestampOf, transfer } from '../../../../../src/cli/commands/import/transfer.ts'
+import { timestampOf, transfer } from '../../../../../src/cli/commands/import/transfer.ts'
 import type { OutgoingMessage } from '../../../../../src/client/index.ts'
 import { Random } from '../../../../support/random.ts'
 import { testSeed } from '../../../../support/seed.ts'
@@ -19,9 +24,13 @@ class Model implements Chain {
   readonly final = new Map<string, Position & { readonly text: string }>()
   readonly pools: OutgoingMessage[][] = []
   state: State
+  /** Every state that was saved. */
+  readonly states: State[] = []
   expiredCount = 0
   /** The probability of each mishap at each step. */
   risk = 0
+  /** By default, each run has another. */
+  batchRows: number | undefined
   readonly #random: Random
 
   constructor(seed: number, sender: string | null) {
@@ -42,10 +51,11 @@ class Model implements Chain {
     }
     return transfer(rows(), this.state, {
       chain: this,
-      batchRows: 1 + this.#random.below(6),
+      batchRows: this.batchRows ?? 1 + this.#random.below(6),
       save: (state) => {
         this.#step()
         this.state = structuredClone(state)
+        this.states.push(this.state)
         this.#step()
       },
       onProgress: () => undefined,
@@ -105,6 +115,12 @@ class Model implements Chain {
     return found.map((each) => (each && each.height >= from && each.height <= to ? each : undefined))
   }
 
+  /** The nodes that hold pending messages are offline. */
+  async knowsAny(messages: readonly OutgoingMessage[]): Promise<boolean> {
+    this.#step()
+    return messages.some((message) => this.final.has(idOf(message)))
+  }
+
   #step(): void {
     const random = this.#random
     if (random.chance(3 * this.risk)) this.addBlock(random.pick(this.pools)?.splice(0, 3) ?? [])
@@ -130,6 +146,50 @@ test('each row is final once and in order, whenever the import stops and whateve
     expiredCount += model.expiredCount
   }
   assert(expiredCount > 100, 'signatures have expired')
+})
+
+test('an outdated state doubles no row, and is refused unchanged', async () => {
+  for (const sender of [null, 'key'])
+    for (const blocksLater of [0, 2_100, 50_000]) {
+      const model = new Model(1, sender)
+      const outdated = await model.run(['a', 'b'])
+      model.height += blocksLater
+      await model.run(['a', 'b', 'c', 'd'])
+      model.height += blocksLater
+      model.state = outdated
+      await assert.rejects(model.run(['a', 'b', 'c', 'd', 'e']), /the state file is outdated: line 3 /)
+      assert.deepEqual([model.texts, model.state], [['a', 'b', 'c', 'd'], outdated])
+    }
+})
+
+test('a run from any earlier state sends each row once, or refuses', async () => {
+  const outcomes = new Set<string>()
+  for (let seed = 0; seed < 400; seed++) {
+    const model = new Model(1_000 * testSeed + seed, seed % 4 === 0 ? null : 'key')
+    const texts = Array.from({ length: 12 }, (_, at) => `row ${at}`)
+    model.risk = 0.06
+    model.batchRows = 1 + (seed % 7)
+    for (const length of [3, 6, 9]) await model.run(texts.slice(0, length)).catch(() => undefined)
+    model.state = model.states.at(-1 - (seed % 3)) ?? model.state
+    model.risk = 0
+    model.height += (seed % 5) * 1_100
+    outcomes.add(
+      await model.run(texts).then(
+        () => 'done',
+        ({ message }) => message.split(':')[0],
+      ),
+    )
+    for (const pool of model.pools) model.addBlock(pool)
+    assert.deepEqual(model.texts, texts.slice(0, model.texts.length), `seed ${seed}`)
+  }
+  assert.deepEqual(outcomes, new Set(['done', 'the state file is outdated']))
+})
+
+test("a batch's expiry changes only once it has passed, and a search tries it", () => {
+  const heights = [10, 2_049, 4_095, 4_096, 8_191, 8_192]
+  const expiries = heights.map((latest) => expiryOfBatch(10, latest))
+  assert.deepEqual(expiries, [4_096, 4_096, 4_096, 8_192, 8_192, 12_288])
+  assert.deepEqual(expiriesBetween(10, 8_192), [12_288, 8_192, 4_096])
 })
 
 /** A model whose first batch is open, and was kept by its node. */
