@@ -100,6 +100,7 @@ function hintFor(error: ClientError): string {
         : ''
     case 'aborted':
     case 'duplicate':
+    case 'not-placed':
     case 'timeout':
     case 'failed':
       return ''

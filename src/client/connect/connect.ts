@@ -5,17 +5,19 @@ import { cancelled, deadlinePassed } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
 import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
 import { clientOptionNames, writtenHeightKey } from '../core/options.ts'
+import { retryDuringRestart, withSignal } from '../core/retries.ts'
 import { childOf } from '../core/signals.ts'
 import { abandonSends, Client, type SendOptions } from '../client.ts'
+import { Shortfall, untilCaughtUp } from '../reading/latest.ts'
 import { contextOf } from '../reading/read-client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
-import type { OutgoingMessage } from '../json/replies.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { VerifiedClient } from '../verified.ts'
 import { checkMessage, mapMessages } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
 import { consume, type FollowerOptions } from '../consumer/index.ts'
-import type { Trust } from '../../proofs/index.ts'
+import { type Trust, trustGenesis } from '../../proofs/index.ts'
 import { duplicateError, isDuplicateError } from '../writing/duplicates.ts'
 import { oneCallKey } from '../writing/options.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
@@ -31,6 +33,7 @@ import {
   type SignedMessage,
   sentOf,
 } from './messages.ts'
+import { type BlockFacts, SealedMessages } from './sealed-messages.ts'
 import {
   type ConnectOptions,
   requireAtMostOne,
@@ -56,7 +59,10 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   readonly #closing = new AbortController()
   /** For errors that concern no node in particular. */
   readonly #node: string
+  readonly #sealed: SealedMessages
   #verified: VerifiedClient | undefined
+  /** Without a genesis file, reads headers on the nodes' word for it. */
+  #unpinned: VerifiedClient | undefined
 
   constructor(settings: Settings) {
     const { options, trust, sender } = settings
@@ -64,6 +70,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     this.sender = sender
     this.#settings = settings
     this.#node = parseNode(options.nodes[0] ?? '').url
+    this.#sealed = new SealedMessages(this.#node)
   }
 
   get trust(): Trust {
@@ -81,16 +88,14 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   ): Promise<Sent | Sent[]> {
     const isList = Array.isArray(given)
     const messages = mapMessages(isList ? given : [given], outgoingOf)
+    for (const message of messages) this.#sealed.note(message)
+    const startMs = performance.now()
     const states = await this.#run(options.signal, (signal) =>
       this.client.send(messages, sendOptionsOf(options, signal)),
     )
-    try {
-      const sent = mapMessages(states, sentOf)
-      return isList ? sent : (sent[0] as Sent)
-    } catch (error) {
-      const mayBecomeFinal = states.some(({ state }) => state === 'final' || state === 'pending')
-      throw Object.assign(error as NotSequencedError, { mayBecomeFinal })
-    }
+    const sent = resultsOf(states)
+    if (options.wait) await this.#requirePlaced(sent, options, startMs)
+    return isList ? sent : (sent[0] as Sent)
   }
 
   sendMany(
@@ -102,11 +107,17 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
         throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
       let takenCount = 0
-      const arrays = arraysOf(messages, () => takenCount++)
+      const arrays = arraysOf(messages, (message) => {
+        takenCount += 1
+        this.#sealed.note(message)
+      })
       const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true }
       try {
-        for await (const states of this.client.sendMany(arrays, own))
-          sent.push(...mapMessages(states, sentOf))
+        for await (const states of this.client.sendMany(arrays, own)) {
+          const results = mapMessages(states, sentOf)
+          if (options.wait) await this.#requirePlaced(results, options, performance.now())
+          sent.push(...results)
+        }
       } catch (error) {
         if (isDuplicateError(error)) throw afterSent(error, sent)
         // Each message was an array of its own.
@@ -132,7 +143,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
 
   async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
     const id = idOf(message)
-    return positionOf(await this.#run(limits.signal, (signal) => this.client.wait(id, { ...limits, signal })))
+    const startMs = performance.now()
+    const state = await this.#run(limits.signal, (signal) => this.client.wait(id, { ...limits, signal }))
+    const position = positionOf(state)
+    await this.#requirePlaced([position], limits, startMs)
+    return position
   }
 
   async proof(
@@ -211,6 +226,47 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return { ...this.#settings.options, trust: requireTrust(this.#settings.trust, user) }
   }
 
+  /** @param startMs when the call's `timeoutMs` began. */
+  #requirePlaced(
+    results: readonly (Sent | MessagePosition)[],
+    { signal, timeoutMs = Infinity }: CallLimits,
+    startMs: number,
+  ): Promise<void> {
+    return this.#sealed.requirePlaced(results, (height) => {
+      const leftMs = Math.max(0, startMs + timeoutMs - performance.now())
+      return this.#within({ signal, timeoutMs: leftMs }, (own) => this.#blockAt(height, own))
+    })
+  }
+
+  async #blockAt(height: number, signal: AbortSignal): Promise<BlockFacts> {
+    const verified = this.#settings.trust ? this.#verifiedFor('wait') : await this.#trustingNodes(signal)
+    const context = withSignal(contextOf(this.client), { signal })
+    const read = async () => {
+      const proven = await verified.headers({ from: height, to: height, signal })
+      if (proven !== undefined) return proven.block.header
+      throw new Shortfall(this.#node, `does not prove block ${height}`, 'certain')
+    }
+    const { time } = await retryDuringRestart(context, () => untilCaughtUp(context, read))
+    return { time, setNumber: verified.trust.sets.findLast(({ from }) => from <= height)?.set.number }
+  }
+
+  async #trustingNodes(signal: AbortSignal): Promise<VerifiedClient> {
+    if (this.#unpinned !== undefined) return this.#unpinned
+    const trust = trustGenesis(JSON.stringify(await this.client.genesis({ signal })))
+    if (!trust.ok)
+      throw new ClientError('bad-reply', `the genesis file is invalid: ${trust.reason}`, { node: this.#node })
+    this.#unpinned = new VerifiedClient({
+      ...only(this.#settings.options, clientOptionNames),
+      trust: trust.value,
+    })
+    return this.#unpinned
+  }
+
+  #verifiedFor(user: string): VerifiedClient {
+    this.#verified ??= new VerifiedClient(only(this.#optionsFor(user), clientOptionNames))
+    return this.#verified
+  }
+
   /** Runs a call with a signal that also aborts at `close`. */
   async #run<T>(signal: AbortSignal | undefined, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     // A controller for each of many small calls would be most of their cost.
@@ -230,13 +286,18 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     call: (verified: VerifiedClient, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     requireKnownOptions(user, limits, limitNames)
-    this.#verified ??= new VerifiedClient(only(this.#optionsFor(user), clientOptionNames))
+    const verified = this.#verifiedFor(user)
+    return this.#within(limits, (signal) => call(verified, signal))
+  }
+
+  /** Runs a call with a signal that aborts at its limits, and at `close`. */
+  async #within<T>(limits: CallLimits, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const timeoutMs = requireDuration('timeoutMs', limits.timeoutMs ?? Infinity)
     const own = childOf(this.#closing.signal, limits.signal)
     if (own.signal.aborted) throw cancelled(this.#node, own.signal)
     const timer = timeoutMs > timerMaxMs ? undefined : setTimeout(() => own.abort(deadlinePassed), timeoutMs)
     try {
-      return await call(this.#verified, own.signal)
+      return await call(own.signal)
     } finally {
       clearTimeout(timer)
       own.abort()
@@ -249,6 +310,16 @@ function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal):
   if (wait === undefined) return { ...others, signal }
   if (wait === 'final' || typeof wait === 'boolean') return { ...others, wait, signal }
   throw new RangeError(`wait: expected 'final', got ${String(wait)}`)
+}
+
+/** @throws NotSequencedError */
+function resultsOf(states: readonly MessageState[]): Sent[] {
+  try {
+    return mapMessages(states, sentOf)
+  } catch (error) {
+    const mayBecomeFinal = states.some(({ state }) => state === 'final' || state === 'pending')
+    throw Object.assign(error as NotSequencedError, { mayBecomeFinal })
+  }
 }
 
 /** Makes the error of `Client.sendMany` cover the messages that it had yielded before. */
@@ -265,11 +336,12 @@ function afterSent(
 
 async function* arraysOf(
   messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
-  onTaken: () => void,
+  onTaken: (message: OutgoingMessage) => void,
 ): AsyncGenerator<OutgoingMessage[]> {
   for await (const message of messages) {
-    onTaken()
-    yield mapMessages([message], outgoingOf)
+    const array = mapMessages([message], outgoingOf)
+    onTaken(array[0] as OutgoingMessage)
+    yield array
   }
 }
 

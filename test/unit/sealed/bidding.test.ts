@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { senderOfSeed, signMessage, VerifiedClient } from '../../../src/client/index.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { readSenderKey } from '../../../src/home/senders.ts'
+import { connect } from '../../../src/index.ts'
 import {
   type BidOptions,
   findAnnouncement,
@@ -126,6 +127,47 @@ test('a bid that becomes final without counting is an error', async () => {
     auction.beforeBid = () => happen(auction.world)
     await assert.rejects(auction.bid(), { name: 'BidError', code, id: /^[\da-f]{64}$/ })
   }
+})
+
+test("a connection's wait fails for a sealed message that does not count", async () => {
+  const rows: [RegExp | undefined, (world: World) => Promise<unknown>][] = [
+    [undefined, async (world) => (world.timeMs = opensAt - 1)],
+    [/after its deadline/, async (world) => (world.timeMs = opensAt)],
+    [
+      /sealed for another validator set/,
+      async (world) => {
+        await world.block(powerChange(world.chain.builder, [2, 1, 1, 1]))
+        await world.block(aMessage('the last block of the old set'))
+      },
+    ],
+  ]
+  for (const [cause, happen] of rows)
+    for (const hasGenesis of [true, false]) {
+      const { world } = await announced('anyone')
+      const { fetch: served = assert.fail } = world.reader()
+      const fetch: typeof served = async (url, init) => {
+        const reply = await served(url, init)
+        if (world.node.waiting.length === 0) return reply
+        await world.block()
+        world.node.finalise()
+        return reply
+      }
+      const trusted = hasGenesis ? { trust: world.chain.trust } : {}
+      await using client = await connect({ nodes: 'http://node', fetch, repeatsAreRetries: true, ...trusted })
+      const bid = await world.bid('120', { opensAt, ...(hasGenesis && { sender: alice }) })
+      const messages = [{ namespace: 'lot', data: 'plain', timestamp: 1 }, bid]
+      await happen(world)
+      // The node counts its own blocks.
+      for (const _ of world.blocks) world.node.finalise()
+      const waits: [number, () => Promise<unknown>][] = [
+        [1, () => client.send(messages, { wait: 'final' })],
+        [1, () => client.sendMany(messages, { wait: 'final' })],
+        [0, async () => client.wait((await client.send(bid)).id)],
+      ]
+      for (const [index, wait] of waits)
+        if (cause === undefined) await wait()
+        else await assert.rejects(wait(), { code: 'not-placed', message: cause, index })
+    }
 })
 
 test('a bid whose fate is unknown is told apart from one that no node has stored', async () => {
