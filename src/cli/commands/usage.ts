@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client, type Usage } from '../../client/index.ts'
 import { type CommonOptions, type Context, integerOption, newCommand, timeOrDateOption } from '../command.ts'
-import { UsageError } from '../errors.ts'
+import { Failure, UsageError } from '../errors.ts'
 import { escapeName } from '../../client/core/names.ts'
 import { requirePatterns } from '../namespaces.ts'
 import { csvRow } from '../csv.ts'
@@ -66,12 +66,13 @@ async function printUsage(options: Options, { terminal }: Context): Promise<void
     )
   const namespaces = patterns.length === 0 ? undefined : patterns
   const usage = await new Client({ nodes: nodesOf(options) }).usage({ namespaces, since, until, from, to })
+  // A node that lags looks the same as a period that has not ended, and its figures would make too small a bill.
+  if (usage.isOpen && (until ?? to) !== undefined)
+    throw new Failure(
+      `the period is incomplete, because no node has a block after ${usage.to}; ask a node that is up to date, send a message if the chain is idle, or give only a start (--since or --from) for the figures so far`,
+    )
   const lines = options.json ? [JSON.stringify(usage)] : options.csv ? csvOf(usage) : tableOf(usage)
   for (const line of lines) terminal.print(line)
-  if (usage.isOpen && (until ?? to) !== undefined)
-    terminal.note(
-      `The end of the period is not reached yet: the latest final block is ${usage.to}, and the figures may grow.`,
-    )
 }
 
 function csvOf({ namespaces, from, to, isOpen }: Usage): string[] {

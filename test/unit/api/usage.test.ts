@@ -181,7 +181,7 @@ test('a bill from several nodes must name its namespaces, and never mixes two ch
   await assert.rejects(changing.usage(), /counts other namespaces than for the first page/)
 })
 
-test('diseq usage prints a table, JSON or CSV, and notes what is missing', async (t) => {
+test('diseq usage prints a table, JSON or CSV, and fails for an incomplete period', async (t) => {
   const { listen, prune } = await aServer(t, blocks, someAccounts())
   const flags = ['--node', await listen(), ...tokenFlags(t, 'acme')]
   const usage = (...args: string[]) => diseq(['usage', ...flags, ...args])
@@ -196,11 +196,14 @@ Counted acme/* shared in blocks 1 to 4.
 `,
     err: '',
   })
-  const month = await usage('--month', '2023-11', '--prefix', 'acme/a', '--csv')
-  assert.equal(month.out, 'namespace,messages,bytes,from,to,period\n"acme/a",3,37,1,5,"open"\n')
-  assert.match(month.err, /^The end of the period is not reached yet: the latest final block is 5/)
-  const day = await usage('--since', '2023-11-14', '--until', '2023-11-15', '--prefix', 'acme/a', '--csv')
-  assert.equal(day.out, month.out)
+  const running = await usage('--since', '2023-11-14', '--prefix', 'acme/a', '--csv')
+  assert.equal(running.out, 'namespace,messages,bytes,from,to,period\n"acme/a",3,37,1,5,"open"\n')
+  for (const end of ['--month=2023-11', '--until=2023-11-15', '--to=6']) {
+    const open = await usage(end, '--csv')
+    assert.deepEqual([open.code, open.out.trim()], [1, ''])
+    assert.match(open.err, /the period is incomplete, because no node has a block after 5/)
+  }
+  assert.equal((await usage('--to', '5')).code, 0)
   assert.equal(JSON.parse((await usage('--until', '2023-11-14', '--json')).out).total.messages, 0)
   assert.match((await usage('--since', '2023-02-30')).err, /no such date/)
   const earlier = JSON.parse((await usage('--month', '2023-10', '--json')).out)
