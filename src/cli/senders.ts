@@ -40,15 +40,20 @@ export async function sendersOf(
 }
 
 /** The trailing columns of a message's line; empty for an unsigned message. */
-export function senderColumns(verdict: SenderVerdict | undefined): string {
+export function senderColumns(verdict: SenderVerdict | undefined, maxLength?: number): string {
   if (verdict === undefined) return ''
-  if (verdict.ok) return `  from ${verdict.sender.slice(0, shownDigits)}…  ${formatData(verdict.content)}`
+  if (verdict.ok)
+    return `  from ${verdict.sender.slice(0, shownDigits)}…  ${formatData(verdict.content, maxLength)}`
   return verdict.reason === 'not-signed' ? '' : `  no sender: ${verdict.detail}`
 }
 
 /** A message's data and sender. The start of a valid signature's envelope says nothing, so a word takes its column. */
-export function dataColumns(data: Uint8Array, verdict: SenderVerdict | undefined): string {
-  return `${verdict?.ok ? 'signed' : formatData(data)}${senderColumns(verdict)}`
+export function dataColumns(
+  data: Uint8Array,
+  verdict: SenderVerdict | undefined,
+  maxLength?: number,
+): string {
+  return `${verdict?.ok ? 'signed' : formatData(data, maxLength)}${senderColumns(verdict, maxLength)}`
 }
 
 /** Table rows for a message's sender; none for an unsigned message. */
@@ -84,7 +89,8 @@ function sendersIn(path: string, text: string): Senders {
 
 /** The columns after a message's namespace, and its extra JSON fields. */
 export interface Shown {
-  readonly columns: string
+  /** Data is cut only on a terminal, because a file or a pipe may be the only record of what was read. */
+  readonly columns: (terminal: Terminal) => string
   readonly fields: object
   /** What was sent: the data, without a valid signature's header. */
   readonly content: Uint8Array
@@ -95,10 +101,12 @@ export function shownOf(
   verdict: SenderVerdict & { readonly senderName?: string | undefined },
 ): Shown {
   const { senderName } = verdict
-  const columns =
-    verdict.ok && senderName !== undefined
-      ? `${formatText(senderName)}  ${formatData(verdict.content)}`
-      : dataColumns(data, verdict)
+  const columns = (terminal: Terminal) => {
+    const maxLength = terminal.columns === undefined ? Infinity : undefined
+    return verdict.ok && senderName !== undefined
+      ? `${formatText(senderName)}  ${formatData(verdict.content, maxLength)}`
+      : dataColumns(data, verdict, maxLength)
+  }
   return {
     columns,
     fields: { ...senderFields(verdict), senderName },

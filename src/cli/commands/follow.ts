@@ -260,7 +260,7 @@ async function printMessages(options: Options, roots: TrustRoots | undefined, re
   const format = (block: PrintedBlock, message: Message, shown: Shown): string => {
     if (reader.raw) return reader.raw(shown.content, { height: block.height, index: message.index })
     if (options.json) return jsonOf(block, message, shown.fields)
-    return `${timeOf(block.time)}  ${lineOf(block, message, shown.columns)}`
+    return `${timeOf(block.time)}  ${lineOf(block, message, shown.columns(terminal))}`
   }
   let trust: SenderTrust | undefined
   let left = reader.count

@@ -97,7 +97,7 @@ export function addSendCommand(program: Command, context: Context): void {
     .addOption(
       new Option(
         '--repeats-are-retries',
-        'identical messages are retries: sequence only the first, and succeed. Otherwise a repeat without a timestamp is an error',
+        'identical messages are retries: sequence only the first, and succeed. Otherwise a repeat without a timestamp is an error. With --sign, it requires --timestamp and --expires-at',
       ).conflicts('unique'),
     )
     .option(
@@ -143,6 +143,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const isSealed = (options.opensAt ?? options.seller) !== undefined
+  if (options.repeatsAreRetries) requireRepeatable(options, { isSealed })
   const trust = options.genesis === undefined ? undefined : readTrust(options.genesis)
   const client = new RetryingClient({
     nodes,
@@ -228,6 +229,19 @@ async function send(data: readonly string[], options: Options, context: Context)
     )
     context.exitCode = exitCodes.failed
   }
+}
+
+/** @throws UsageError unless the same data makes the same message, within a run and in the next. */
+function requireRepeatable(
+  { sign, timestamp, expiresAt }: Options,
+  { isSealed }: { readonly isSealed: boolean },
+): void {
+  if (sign === undefined ? !isSealed : timestamp !== undefined && expiresAt !== undefined) return
+  throw new UsageError(
+    sign === undefined
+      ? '--repeats-are-retries: a repeat would be sealed as a new message; add --sign, --timestamp and --expires-at'
+      : '--repeats-are-retries: a repeat would be signed as a new message; add --timestamp and --expires-at',
+  )
 }
 
 /** Standard input slows down to its quota, and says so once. Messages from arguments fail. */

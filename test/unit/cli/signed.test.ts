@@ -23,10 +23,13 @@ function fileOf(name: string, content: string | Uint8Array): string {
   return join(scratch, name)
 }
 
-async function run(...args: string[]) {
+const run = (...args: string[]) => runWith({ columns: 80 }, ...args)
+
+async function runWith(terminal: { readonly columns?: number }, ...args: string[]) {
   const [out, err]: [string[], string[]] = [[], []]
   const isOffline = args[0] === 'sender-key' || args[0] === 'verify'
   const code = await runCli(isOffline ? args : [...args, '--node', address], {
+    ...terminal,
     env: {},
     print: (line) => out.push(line),
     note: (line) => err.push(line),
@@ -96,6 +99,14 @@ test('follow, block and verify keep the data column, and append the sender', asy
     )
 })
 
+test('follow cuts data only on a terminal', async () => {
+  const whole = `  0x${Buffer.from(original.data).toString('hex')}  no sender`
+  for (const follow of follows) {
+    const { out } = await runWith({}, ...follow, '--count', '4')
+    assert(out.includes(whole), out)
+  }
+})
+
 test('message and verify show the whole key, and their JSON keeps the data', async () => {
   const proof = fileOf('proof.json', (await run('proof', id)).out)
   for (const args of [
@@ -136,9 +147,11 @@ test('follow --senders prints and counts only messages of listed senders', async
 test('send --sign makes equal data distinct, unless timestamp and expiry are given', async () => {
   assert.equal(new Set((await send(annaKey, 'x', 'x')).out.split('\n')).size, 2)
   assert.deepEqual([original.expiresAt, node.waiting.at(-1)?.expiresAt], [4_096, 4_097])
-  const repeat = () => send(annaKey, '--timestamp', '1', '--expires-at', '8193', 'x')
+  const repeat = (...flags: string[]) =>
+    send(annaKey, '--timestamp', '1', '--expires-at', '8193', ...flags, 'x')
   assert.equal((await repeat()).code, 0)
   assert.match((await repeat()).err, /duplicate/)
+  assert.match((await repeat('--repeats-are-retries')).err, /duplicate, sequenced only once/)
 })
 
 test('send --sign sends nothing that would count late, twice or on another chain', async () => {
@@ -148,12 +161,20 @@ test('send --sign sends nothing that would count late, twice or on another chain
     [[], /requires --genesis/],
     [['--genesis', genesis, '--expires-at', '8194'], /the latest is now 8193$/],
     [['--genesis', genesis, '--timestamp', '1'], /add --expires-at/],
+    [['--genesis', genesis, '--repeats-are-retries'], /would be signed as a new message/],
+    [
+      ['--genesis', genesis, '--repeats-are-retries', '--expires-at', '99'],
+      /would be signed as a new message/,
+    ],
     [['--genesis', other], /genesis/],
   ] as const) {
     const { code, err } = await run('send', '--sign', annaKey, ...args, 'x')
     assert.notEqual(code, 0)
     assert.match(err, sentence)
   }
+  const sealing = ['--genesis', genesis, '--namespace', 'lot', '--opens-at', '2130-03-01T12:00Z']
+  const { err } = await run('send', ...sealing, '--repeats-are-retries', 'x')
+  assert.match(err, /would be sealed as a new message/)
   assert.equal(node.submissions.length, before)
 })
 
