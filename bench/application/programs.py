@@ -48,6 +48,8 @@ class Run:
 
     def backlog(self, messages: list[diseq.Message]) -> None:
         self.client.wait(self.client.send_many(messages)[-1])
+        # A message is final before every node has stored and indexed it.
+        time.sleep(2)
         self.begin()
 
     def signed(self) -> list[diseq.Message]:
