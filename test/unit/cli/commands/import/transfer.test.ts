@@ -138,7 +138,7 @@ test('each row is final once and in order, whenever the import stops and whateve
     for (let length = 6, isDone = false; !isDone; length = Math.min(length + 1, texts.length))
       isDone = await model.run(texts.slice(0, length)).then(
         ({ final }) => final.rows === texts.length,
-        (error) => (error instanceof Interrupted ? false : Promise.reject(error)),
+        (error) => (error instanceof Interrupted ? false : assert.fail(`seed ${seed}: ${error.stack}`)),
       )
     assert.deepEqual(model.texts, texts, `seed ${seed}`)
     for (const pool of model.pools) model.addBlock(pool)
