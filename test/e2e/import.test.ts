@@ -119,9 +119,7 @@ test('diseq import', async (t) => {
       await assertFails(run(path, 'other', ...flags), 2, /records an import to the namespace/)
       await assertFails(run(path, name, ...(name === 'plain' ? signed : [])), 2, /without --sign|signed by/)
       copyFileSync(path, copy)
-      const edited = ['sku,n\nA,1\n', 'sku,n\nA,1\nC,7\nB,2\nA,1\n']
-      for (const each of [copy, ...edited.map((text, at) => files.file(`${name}-${at}.csv`, text))])
-        await assertFails(run(each, name, ...flags), 1, /begins with the same row as an earlier import/)
+      await assertFails(run(copy, name, ...flags), 1, /begins with the same rows as an earlier import/)
       assert.match((await run(copy, name, ...flags, '--state', state)).out, /0 of them new/)
       writeFileSync(state, readFileSync(state, 'utf8').replace('"rows": 4', '"rows": 3'))
       await assertFails(run(path, name, ...flags), 2, /is damaged/)

@@ -34,7 +34,7 @@ interface Options extends CommonOptions {
   readonly again?: true
 }
 
-/** How far back a signed import without a state is looked for. Each possible expiry costs a signature. */
+/** How far back a signed import without a state is looked for. Each possible expiry costs a signature for each nonce. */
 const searchedBlocks = 10_000_000
 
 export function addImportCommand(program: Command, context: Context): void {
@@ -179,18 +179,18 @@ async function startOf(given: {
       )
   }
   if (stored !== undefined) return stored
-  const first = { text: survey.first.text, timestamp: timestampOf(survey.nonce, 0), isSigned }
-  const range = {
-    from: Math.max(1, anchor.height - searchedBlocks),
-    to: anchor.height,
-    isPruningAllowed: true,
+  const first = {
+    text: survey.first.text,
+    timestamps: survey.nonces.map((each) => timestampOf(each, 0)),
+    isSigned,
   }
+  const range = { from: Math.max(1, anchor.height - searchedBlocks), to: anchor.height }
   // Nobody can tell a copy from new events with the same content, so the user must say which.
   if (!isAgain && (await wasSent(nodes, first, range)))
     throw new Failure(
-      `${path} begins with the same row as an earlier import; to continue that one, name its state file with --state; if all rows are new events, pass --again`,
+      `${path} begins with the same rows as an earlier import; to continue that one, name its state file with --state; if all rows are new events, pass --again`,
     )
-  const nonce = isAgain ? randomInt(2 ** 32) : survey.nonce
+  const nonce = isAgain ? randomInt(2 ** 32) : (survey.nonces.at(-1) as number)
   return { ...destination, nonce, anchor, final: new RowDigest().prefix() }
 }
 

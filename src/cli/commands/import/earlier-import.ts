@@ -6,20 +6,25 @@ import type { Chain, Range } from './ports.ts'
 /** Keeps few copies of a large row in memory. */
 const lookupMax = { messages: 5_000, length: 8 * 1024 * 1024 }
 
-/** Whether a node has any message that an import would have made of this row in the blocks of `range`.
+/** Whether a node has any message that an import would have made of this row, with one of these timestamps, in the blocks
+ *  of `range`. Pruned blocks count as lacking it, or no row could ever be appended at a pruning node.
  *  @throws as `Chain.knowsAny` */
 export async function wasSent(
   chain: Chain,
-  row: { readonly text: string; readonly timestamp: number; readonly isSigned: boolean },
-  range: Range & { readonly isPruningAllowed?: boolean },
+  row: { readonly text: string; readonly timestamps: readonly number[]; readonly isSigned: boolean },
+  range: Range,
 ): Promise<boolean> {
-  const { text, timestamp, isSigned } = row
+  const { text, timestamps, isSigned } = row
   const expiries = isSigned ? expiriesBetween(range.from - 1, range.to) : [undefined]
-  const needed = range.isPruningAllowed ? { from: range.to + 1, to: range.to } : range
+  const candidates = expiries.flatMap((expiresAt) =>
+    timestamps.map((timestamp) => ({ timestamp, expiresAt })),
+  )
   const step = Math.min(lookupMax.messages, Math.ceil(lookupMax.length / text.length))
-  for (let at = 0; at < expiries.length; at += step) {
-    const messages = expiries.slice(at, at + step).map((each) => chain.messageOf(text, timestamp, each))
-    if (await chain.knowsAny(await Promise.all(messages), needed)) return true
+  for (let at = 0; at < candidates.length; at += step) {
+    const messages = candidates
+      .slice(at, at + step)
+      .map(({ timestamp, expiresAt }) => chain.messageOf(text, timestamp, expiresAt))
+    if (await chain.knowsAny(await Promise.all(messages), range.to)) return true
   }
   return false
 }

@@ -125,7 +125,7 @@ export class Nodes implements Chain {
     return ids.map((id) => found.get(id))
   }
 
-  knowsAny(messages: readonly OutgoingMessage[], { from, to }: Range): Promise<boolean> {
+  knowsAny(messages: readonly OutgoingMessage[], height: number): Promise<boolean> {
     const request = { path: '/v1/messages/states', json: JSON.stringify({ ids: messages.map(idOf) }) }
     const ask = async (node: OneNode) => {
       const report = await reportOf(node)
@@ -135,18 +135,16 @@ export class Nodes implements Chain {
         ...report,
         isKnown: states.some((each) => each?.state === 'final' || each?.state === 'pending'),
         // A node that is cut off may lack blocks without knowing it (protocol CL7).
-        isCurrent: report.height >= to && (isReady(report) || report.status.isAtTip === true),
+        isCurrent: report.height >= height && (isReady(report) || report.status.isAtTip === true),
       }
     }
     const lookUp = async () => {
       const { answers, errors } = await askAll(this.#context, ask, ({ isCurrent }) => isCurrent)
-      if (answers.length === 0) throw worstOf(errors)
+      if (answers[0] === undefined) throw worstOf(errors)
       if (answers.some(({ isKnown }) => isKnown)) return true
-      const unpruned = answers.filter(({ firstHeight }) => firstHeight <= from)
-      if (unpruned.some(({ isCurrent }) => isCurrent)) return false
-      if (unpruned[0] === undefined) throw prunedFailure(from)
+      if (answers.some(({ isCurrent }) => isCurrent)) return false
       const problem = 'cannot tell which rows are final, because it may lack the latest blocks'
-      throw new Shortfall(unpruned[0].node, problem, 'certain')
+      throw new Shortfall(answers[0].node, problem, 'certain')
     }
     return retryDuringRestart(this.#context, () => untilCaughtUp(this.#context, lookUp))
   }

@@ -27,6 +27,6 @@ export interface Chain {
   /** Each message's position in these blocks, or undefined if none of them has it. @throws if that cannot be told. */
   search(messages: readonly OutgoingMessage[], range: Range): Promise<readonly (Position | undefined)[]>
   /** Whether any node says that one of up to 10,000 messages is final or pending.
-   *  @throws instead of returning false, unless a node that says so is up to date and has the blocks of `range`. */
-  knowsAny(messages: readonly OutgoingMessage[], range: Range): Promise<boolean>
+   *  @throws instead of returning false, unless a node that says so is up to date, and has reached `height`. */
+  knowsAny(messages: readonly OutgoingMessage[], height: number): Promise<boolean>
 }

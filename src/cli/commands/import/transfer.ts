@@ -78,9 +78,9 @@ export async function transfer(rows: AsyncIterable<Line>, start: State, options:
 /** Rows are sent in order, so the first one after the final rows speaks for all.
  *  @throws Failure if a run has sent it that the state does not know of. */
 async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Chain): Promise<void> {
-  const timestamp = timestampOf(state.nonce, state.final.rows)
+  const timestamps = [timestampOf(state.nonce, state.final.rows)]
   const range = { from: state.anchor.height + 1, to: latest.height }
-  if (await wasSent(chain, { text: row.text, timestamp, isSigned: state.sender !== null }, range))
+  if (await wasSent(chain, { text: row.text, timestamps, isSigned: state.sender !== null }, range))
     throw new Failure(
       `the state file is outdated: line ${row.line} was sent after it was written; restore the latest one, or find the last row with "diseq follow", and import the later ones from a file of their own`,
     )

@@ -8,7 +8,7 @@ import { provenChain } from '../../../../support/proven-chain.ts'
 const row = { data: Buffer.from('a'), timestamp: 1 }
 const current = { firstHeight: 5, finalHeight: 9, isReady: true }
 
-/** Asks about blocks 5 to 9. @param first how the node's first status differs from the later ones. */
+/** Asks a pruning node about the blocks up to 9. @param first how the node's first status differs from the later ones. */
 async function lookUp(t: TestContext, first: object): Promise<boolean> {
   const node = new ChainNode(await provenChain({ validatorCount: 1 }))
   const served = fetchOf({ 'http://a': node })
@@ -23,7 +23,7 @@ async function lookUp(t: TestContext, first: object): Promise<boolean> {
   })
   const options = { namespace: undefined, sender: undefined, onOverQuota: assert.fail }
   const nodes = new Nodes({ nodes: ['http://a'], trust: node.chain.trust, ...options })
-  return nodes.knowsAny([row], { from: 5, to: 9 })
+  return nodes.knowsAny([row], 9)
 }
 
 test('an import waits for a node that may lack the latest blocks', async (t) => {
@@ -31,8 +31,4 @@ test('an import waits for a node that may lack the latest blocks', async (t) => 
   assert.equal(await lookUp(t, { isReady: false, isAtTip: true }), false)
   assert.equal(await lookUp(t, { isReady: false, reasonCode: 'no-validators' }), true)
   assert.equal(await lookUp(t, { finalHeight: 8 }), true)
-})
-
-test('an import stops if a block since its last run is pruned', async (t) => {
-  await assert.rejects(lookUp(t, { firstHeight: 6 }), /have pruned blocks from 5 on/)
 })
