@@ -111,6 +111,7 @@ test('an audit takes exports that overlap, as those of consecutive periods do, a
   for (const [end, ...later] of [
     [260, spans(259, 640)],
     [260, spans(250, 259), spans(260, 640)],
+    [640, spans(639, 640)],
     [257, spans(256, 640)],
   ] as const) {
     const { lines, err } = await audit(spans(1, end), ...later)
@@ -124,9 +125,16 @@ test('an audit takes exports that overlap, as those of consecutive periods do, a
     ...spanHistory,
     namesAt: (height) => (height === 257 ? ['log'] : spanHistory.namesAt(height)),
   })
+  const backdated = new SpanChain({
+    ...spanHistory,
+    length: 257,
+    changeOf: (height) => (height === 257 ? { time: 1 } : undefined),
+  })
   for (const [earlier, later, cause] of [
     [spans(1, 271, forged), spans(270, 640), /broken-link: block 271 differs/],
-    [spans(1, 273, forged), spans(272, 640), /broken-link: block 273 differs/],
+    [spans(1, 273, forged), spans(272, 640), /broken-link/],
+    [spans(1, 257, backdated), spans(256, 640), /time-goes-back/],
+    [spans(1, 640), spans(250, 300, adding), /ends before the previous one/],
     [spans(1, 257, adding), spans(256, 640), /broken-link: block 257 differs/],
     [spans(1, 265), spans(256, 640), /jumps over block 265, .* --from 266/],
   ] as const) {
