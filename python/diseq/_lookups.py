@@ -49,8 +49,8 @@ class Lookups:
 
     async def everywhere(self, ids: Sequence[str], link: Link | None = None) -> States:
         """The most hopeful state that any node gives. A node that fails counts as knowing nothing, except that of
-        `link`, whose error is raised unless it is a refusal. `verdictCount` nodes say that it cannot become final, and
-        those in `lackedBy` have it neither final nor pending."""
+        `link`, whose error is raised unless it is a refusal. The nodes in `lackedBy` have it neither final nor
+        pending, and those in `rejectedBy` say that it cannot become final."""
         if not ids:
             return {}
         others = [node for node in self._failover.nodes if not link or node is not link.node]
@@ -61,12 +61,14 @@ class Lookups:
             raise answers[-1]
         states = [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
         ranks = {'unknown': 0, 'pending': 2, 'unproven': 3, 'final': 4}
-        found: States = {each: {'id': each, 'state': 'unknown', 'verdictCount': 0, 'lackedBy': []} for each in ids}
+        found: States = {each: {'id': each, 'state': 'unknown', 'lackedBy': set(), 'rejectedBy': set()} for each in ids}
         for state in sorted(states, key=lambda each: ranks.get(each['state'], 1)):
             known, is_verdict = found[state['id']], state['state'] not in ranks
-            nodes = [state['node']] if is_verdict or state['state'] == 'unknown' else []
-            counts = {'verdictCount': known['verdictCount'] + is_verdict, 'lackedBy': known['lackedBy'] + nodes}
-            found[state['id']] = state | counts
+            if is_verdict or state['state'] == 'unknown':
+                known['lackedBy'].add(state['node'])
+            if is_verdict:
+                known['rejectedBy'].add(state['node'])
+            found[state['id']] = state | {name: known[name] for name in ('lackedBy', 'rejectedBy')}
         return found
 
     async def histories(self, height: int) -> list[tuple[str, range]]:

@@ -38,8 +38,6 @@ class QueueEntry:
     is_owed = False
     """Its call has failed although the program still wanted it, as after a timeout, so `close` waits for it."""
     refused_at = math.inf
-    too_old_at = math.inf
-    """When a node first refused it as too old to resend."""
     patience: Patience | None = None
     """Starts once every address has refused it or has failed."""
 

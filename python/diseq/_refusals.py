@@ -55,7 +55,6 @@ class Refusals:
         for entry in refused:
             entry.refusals.update(dict.fromkeys(nodes, error))
             entry.refused_at = min(entry.refused_at, error._at)
-            entry.too_old_at = min(entry.too_old_at, error._at if error._min_since else math.inf)
 
     def better_nodes(self, link: Link) -> list[Node]:
         """Those that may take an entry which the link's node does not take soon."""
@@ -87,26 +86,12 @@ class Refusals:
         if hopeless:
             errors = {each: error for entry, error in hopeless.items() for each in entry.open}
             await self._watcher.give_up(list(hopeless), errors)
-        await self._give_up_overdue()
         if link:
             # A group that is refused because it is pending in another batch needs no verdict once it is final.
             groups = [each for each in link.due if not each.call and link.node in each.refusals]
             groups = [each for each in groups if each.refusals[link.node].code == 'not-a-group']
             await self._watcher.retire_final(link, [each for each in groups if each not in hopeless])
             self._end_overdue(link, blockers)
-
-    async def _give_up_overdue(self) -> None:
-        """With a genesis file, a node that only says that an entry is pending must not hold up the later ones without
-        end. It can have made the entry too old for all others, by hiding the latest blocks from the client."""
-        link, since = self._queue.link, time.monotonic() - self._failover.busy_timeout
-        overdue = {
-            each: error
-            for each in (link.due if link and self._is_wary else ())
-            if each.too_old_at < since and not each.call and link and (error := each.refusals.get(link.node))
-        }
-        errors = {each: error for entry, error in overdue.items() for each in entry.open}
-        if errors:
-            await self._watcher.give_up(list(overdue), errors, is_overdue=True)
 
     def _is_kept(self, entry: QueueEntry) -> bool:
         """A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and

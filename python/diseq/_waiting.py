@@ -140,7 +140,7 @@ class Waits:
         return queued | {
             each: {
                 **(states[each] if state['state'] == 'unknown' else state),
-                'isAlone': state['verdictCount'] < self._lookups.witnesses_needed,
+                'isAlone': len(state['rejectedBy']) < self._lookups.witnesses_needed,
             }
             for each, state in others.items()
         }

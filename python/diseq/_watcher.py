@@ -55,13 +55,9 @@ class Watcher:
             self._queue.settle(entries, final)
         return states
 
-    async def give_up(
-        self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], *, is_overdue: bool = False
-    ) -> None:
-        """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one, unless
-        that is overdue."""
-        states = await self._lookups.everywhere(list(errors), self._queue.link)
-        self._give_up(entries, errors, states, is_overdue=is_overdue)
+    async def give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
+        """Asks all nodes first: a final message counts as sent, and later ones must not overtake a pending one."""
+        self._give_up(entries, errors, await self._lookups.everywhere(list(errors), self._queue.link))
 
     async def _expire(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
         """With a genesis file, a message counts as expired only if two nodes with all the blocks that could hold it
@@ -75,13 +71,11 @@ class Watcher:
             for each in filter(errors.__contains__, entry.open):
                 since, expires_at = entry.lowest_since, entry.open[each].expires_at or math.inf
                 nodes = {node for node, blocks in histories if blocks.start <= since and expires_at < blocks.stop}
-                if len(nodes.intersection(states[each]['lackedBy'])) < self._lookups.witnesses_needed:
+                if len(nodes & states[each]['lackedBy']) < self._lookups.witnesses_needed:
                     credible[each] = unconfirmed(errors[each])
-        self._give_up(entries, credible, states, is_overdue=False)
+        self._give_up(entries, credible, states)
 
-    def _give_up(
-        self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], states: States, *, is_overdue: bool
-    ) -> None:
+    def _give_up(self, entries: Sequence[QueueEntry], errors: Mapping[str, Error], states: States) -> None:
         height = self._anchor.height
         final = {each for each in _ids_with(states, 'final') if states[each]['height'] <= height}
         if len(final) < len(_ids_with(states, 'final')):
@@ -91,8 +85,7 @@ class Watcher:
         expired = {
             key for entry in entries for key, each in entry.open.items() if (each.expires_at or math.inf) <= height
         }
-        pending = set() if is_overdue else set(_ids_with(states, 'pending')) - expired
-        kept = {*_ids_with(states, 'final', 'unproven'), *pending}
+        kept = {*_ids_with(states, 'final', 'unproven'), *(set(_ids_with(states, 'pending')) - expired)}
         self._queue.lose(entries, {each: error for each, error in errors.items() if each not in kept})
 
     async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:

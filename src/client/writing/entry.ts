@@ -84,8 +84,6 @@ export class Entry {
   askedAt: number
   /** Since when no node takes it, on the client's clock. */
   stuckSinceMs: number | undefined
-  /** When a node first refused it as too old to resend. */
-  tooOldSinceMs: number | undefined
   /** The addresses that have refused it, and the time until which each has asked for a pause. */
   refusals: Map<string, ClientError> | undefined
   pauses: Map<string, number> | undefined

@@ -158,11 +158,14 @@ export class Queue {
 
   /** Gives up messages that no node will take. If their caller has been told that a node has them, that is reported. The
    *  entry's other messages keep their place. */
-  drop(entry: Entry, error: ClientError, indexes: readonly number[] = entry.open): void {
+  drop(entry: Entry, error: ClientError, given: readonly number[] = entry.open): void {
     if (!this.has(entry)) return
+    // With `fanout`, another link may have given some up already.
+    const indexes = given.filter((at) => entry.isOpen(at))
     if (entry.isAcknowledged) this.#reportLost(entry, indexes, error)
     const [isWhole, dropped] = [indexes.length === entry.open.length, new Set(indexes)]
-    const isConcerned = ({ goal, at }: Caller) => (at === undefined ? goal !== 'flush' : dropped.has(at))
+    const isConcerned = ({ goal, at }: Caller) =>
+      at === undefined ? goal !== 'flush' && dropped.size > 0 : dropped.has(at)
     for (const caller of entry.callers) if (isWhole || isConcerned(caller)) this.leave(entry, caller, error)
     if (isWhole) this.#remove(entry)
     else this.#withdraw(entry, indexes, 'dropped')

@@ -12,7 +12,7 @@ import {
 import type { OneNode } from '../core/options.ts'
 import { pollMs } from '../core/retries.ts'
 import type { Entry } from './entry.ts'
-import type { Link, Sending } from './link.ts'
+import { type Link, patienceMs, type Sending } from './link.ts'
 import { type KnownState, lookUp, lookUpEverywhere, maxMessagesPerRequest } from './lookup.ts'
 import { confirmed, idsOf, type Part, settleAll } from './verdicts.ts'
 
@@ -35,9 +35,10 @@ export async function onRefusal(
   if (link.isProving) link.isDoubted = true
   const isExpiry = entry.isAcknowledged && error.problemCode === 'expired' && index !== undefined
   if (isExpiry) await dropExpired(context, link, entry.fieldsOf(index).expiresAt ?? Infinity)
-  // A message that is still open would get the same refusal. With a genesis file, one node's word also does not undo
+  // A request that still has the message would get the same refusal. With a genesis file, one node's word also does not undo
   // another's acknowledgement, or its own.
-  if (isExpiry ? entry.isOpen(index) : entry.isAcknowledged && link.isDoubted) link.refuse([entry], own)
+  if (isExpiry ? entry.toSend.includes(index) : entry.isAcknowledged && link.isDoubted)
+    link.refuse([entry], own)
   else if (!isExpiry) await giveUp(link.sending, new Map([[entry, own]]))
   return undefined
 }
@@ -85,22 +86,12 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
 }
 
 /** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */
-async function onTooOld(link: Link, error: TooOldToResend): Promise<'stale' | undefined> {
-  const { sending } = link
+function onTooOld(link: Link, error: TooOldToResend): 'stale' | undefined {
   const isOld = (entry: Entry) => (entry.copies > 0 ? entry.since : entry.earlierSince) < error.minSince
   const old = [...link.due].filter(isOld)
-  for (const entry of old) entry.tooOldSinceMs ??= sending.context.now()
-  const overdue = old.filter((entry) => isOverdue(sending, entry))
-  if (overdue.length > 0) await giveUp(sending, new Map(overdue.map((entry) => [entry, error])))
   if (old.length > 0) return void link.refuse(old, error)
   if (link.hasAcknowledged) return 'stale'
   throw error
-}
-
-/** With a genesis file, a node that only says that an entry is pending must not hold up the later ones without end. It can
- *  have made the entry too old for all others, by hiding the latest blocks from the client. */
-function isOverdue({ anchor, context }: Sending, { tooOldSinceMs = Infinity }: Entry): boolean {
-  return anchor.sets !== undefined && context.now() - tooOldSinceMs > context.busyTimeoutMs
 }
 
 /** A node has refused the resend of a message that has expired. That also decides all later expiries up to its tip: those
@@ -151,7 +142,7 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
       (each): KnownState => (each.state === 'final' ? each : { ...each, state: 'unknown' }),
     )
     settleAll({ queue, node: error.node }, [part], finals)
-    if (isOverdue(sending, entry) || !states.some(({ state }) => state === 'pending')) {
+    if (!states.some(({ state }) => state === 'pending')) {
       queue.drop(entry, error)
       continue
     }
@@ -162,5 +153,20 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
     // A node accepts a group again once the batch that holds it is final.
     const mayPass = error.problemCode === 'not-a-group' && nowMs - entry.stuckSinceMs < context.busyTimeoutMs
     if (!entry.isAcknowledged && !mayPass) queue.fail(entry, error)
+    if (nowMs - entry.stuckSinceMs > Math.max(context.busyTimeoutMs, patienceMs))
+      failCallsBehind(sending, entry, error)
   }
+}
+
+/** Later messages must not overtake a pending one that no other node takes, so their calls end instead of waiting on. */
+function failCallsBehind({ queue }: Sending, first: Entry, cause: ClientError): void {
+  const { node } = cause
+  const sentence = `an earlier message is pending at another node, and ${node} refuses it: ${cause.message}`
+  for (const entry of queue.entries)
+    if (
+      entry.copies === 0 &&
+      entry.number > first.number &&
+      entry.keys.some((key) => first.keys.includes(key))
+    )
+      queue.fail(entry, new ClientError('busy', sentence, { node, cause }))
 }

@@ -94,7 +94,6 @@ export class Sender implements Sending {
   /** Waits for a message that a node may have from this client. Undefined if it is not in the queue, or is withdrawn. */
   async follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState | undefined> {
     const lost = this.queue.lost.get(id as MessageId)
-    this.queue.lost.delete(id as MessageId)
     if (lost !== undefined && lost.state !== 'pending') return lost
     const entry = this.queue.find(id)
     if (entry === undefined || entry.copies === 0) return undefined

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Client } from '../../../src/client/index.ts'
+import { Client, ClientError } from '../../../src/client/index.ts'
+import { Entry } from '../../../src/client/writing/entry.ts'
+import { callOptionsOf } from '../../../src/client/writing/options.ts'
+import { Queue } from '../../../src/client/writing/queue.ts'
 import { fc } from '../../support/fast-check.ts'
 
 const problem = (status, code, detail = code) =>
@@ -263,4 +266,18 @@ test('sendMany closes its source when it ends early, and does not wait for one t
   blocked.resolve()
   await turn()
   assert.equal(closed.at(-1), 'slow')
+})
+
+test("if two links give up the same message, it is reported once, and the call's other message stays", () => {
+  const reported = []
+  const reports = { noteLost: (_node, ids) => reported.push(...ids) }
+  const queue = new Queue(
+    { nodes: ['a'], now: () => 0, endpoints: { reports } },
+    { repeatsAreRetries: false },
+  )
+  const entry = new Entry([message(1), message(2)], callOptionsOf({}), 0)
+  queue.add(entry)
+  entry.isAcknowledged = true
+  for (const node of ['a', 'b']) queue.drop(entry, new ClientError('refused', 'expired', { node }), [0])
+  assert.deepEqual([reported, queue.has(entry), entry.toSend], [[entry.ids[0]], true, [1]])
 })
