@@ -1,6 +1,7 @@
 // Refuses access settings that are unsafe or unclear. A node makes these checks before it opens its database, so the previous
 // release can still run the home. They only read files, so a command can make them while that release is running.
 import { statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { type AccountsFile, restrictsReading, splitEntry } from '../accounts/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import type { Validator } from '../types/index.ts'
@@ -16,18 +17,25 @@ import { requirePrivateKeys } from './privacy.ts'
 import { quietly } from '../util/quietly.ts'
 import { isThere, readTextFile } from './text.ts'
 
+const misnamedConfig = 'config.yml'
+const accessOptions = ['closed', 'permissioned', 'requireAccounts', 'accountsFile', 'denylist'] as const
+
 const anonymousLines = {
   anonymousClients: { refusing: '{ bytesPerDay: 0, read: none }', admitting: '{ read: all }' },
   anonymousPeers: { refusing: '{ bytesPerDay: 0 }', admitting: '{}' },
 }
 
-/** @throws HomeError if the home's node must not start with its keys or its accounts. */
+/** @throws HomeError if the home's node must not start with its keys, its settings or its accounts. */
 export async function checkAccessSettings(home: string, settings: Settings): Promise<void> {
   const { config } = settings
   requirePrivateKeys(home)
   const file = accountsOfHome(home, settings)
-  if (file === undefined) return
   const [path, paths] = [accountsPathOf(home, config), homePaths(home)]
+  for (const unread of unreadFiles(home, config)) {
+    if (unread.endsWith(misnamedConfig)) requireNoUnreadGuards(unread, paths.config, settings)
+    else if (file === undefined) throw unreadFile(unread, path)
+  }
+  if (file === undefined) return
   requireAnonymousEntries(file, path, config)
   requireLatestFile(home, path)
   // A node that has run refuses only the entries, so that neither an edit nor an adopted guard stops a validator.
@@ -41,6 +49,27 @@ export async function checkAccessSettings(home: string, settings: Settings): Pro
       'wrong-config',
       `${path} restricts reading, but this node has admitted every peer so far, and a peer receives every block; in ${paths.config}, set "permissioned: on" and put the peers that must stay on the allowlist, or set "permissioned: off"`,
     )
+}
+
+/** The paths of the home's files that look like settings, but that its node does not read. */
+export function unreadFiles(home: string, config: NodeConfig): string[] {
+  return [misnamedConfig, 'accounts.yml', 'accounts.yaml']
+    .map((name) => join(home, name))
+    .filter((path) => resolve(path) !== resolve(accountsPathOf(home, config)) && isThere(path))
+}
+
+/** `diseq init` writes a config.yaml, so having one does not show that the operator's settings are in it. @throws HomeError */
+function requireNoUnreadGuards(unread: string, path: string, settings: Settings): void {
+  const isOnlyThere = (key: (typeof accessOptions)[number]) =>
+    !(key in settings.chosen) && new RegExp(`^[^#\\n]*\\b${key}\\b`, 'm').test(readTextFile(unread))
+  if (!isThere(path) || accessOptions.some(isOnlyThere)) throw unreadFile(unread, path)
+}
+
+function unreadFile(unread: string, path: string): HomeError {
+  return new HomeError(
+    'wrong-config',
+    `${unread}: a node does not read this file, and would start without its restrictions; move its content to ${path}, or delete it`,
+  )
 }
 
 /** Whether a release up to 0.9.0 has run the home, or the one that it was restored from, and no later release has. */

@@ -1,9 +1,10 @@
 // Watches the home's settings while the node runs. It applies the allowlist and denylist, and reports every other change.
 import { existsSync, readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import type { Accounts } from '../../accounts/index.ts'
 import type { WarningView } from '../../api/index.ts'
-import { accountsPathOf, reloadSettings, type Settings } from '../../home/config.ts'
+import { unreadFiles } from '../../home/access-checks.ts'
+import { reloadSettings, type Settings } from '../../home/config.ts'
 import { readDenials } from '../../home/denials-file.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
 import type { Network } from '../../network/index.ts'
@@ -45,10 +46,7 @@ export class ConfigWatch {
     const others = [paths.genesis, paths.checkpoint].map((path) => this.#watchForChange(path))
     const denials = new FileWatch(paths.denials, () => this.#config.reload())
     for (const watch of [this.#config, denials, ...others]) parts.add(watch.start())
-    const accountsPath = accountsPathOf(home.home, home.config)
-    this.#strays = ['config.yml', 'accounts.yml', 'accounts.yaml']
-      .map((name) => join(home.home, name))
-      .filter((path) => path !== accountsPath && existsSync(path))
+    this.#strays = unreadFiles(home.home, home.config)
   }
 
   warnings(): WarningView[] {
