@@ -91,7 +91,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
         if (!(error instanceof StorageError)) throw error
         options.onWarning(`The backup has no current checkpoint: ${error.message}.`)
       })
-    if (!hasKeys) await writePublicFiles(home, settings.config, draft)
+    if (!hasKeys) await writePublicFiles(home, settings, draft)
     // A restore may have begun since the first check.
     refuseHalfRestored(home)
     const files = await hashFiles(draft)

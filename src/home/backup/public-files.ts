@@ -1,8 +1,14 @@
 // The settings and peers in a backup without keys: what another operator's node needs to join, and nothing private.
 import { join } from 'node:path'
+import { restrictsReading } from '../../accounts/index.ts'
 import { isDamage, type KnownPeer, PeerFile } from '../../storage/index.ts'
 import { exists, replaceFileSync } from '../../storage/whole-file.ts'
+import { quietly } from '../../util/quietly.ts'
+import { accountsOfHome } from '../accounts-file.ts'
+import { closesAccounts, isClosedGenesis } from '../closed.ts'
+import { defaultConfig, type Settings } from '../config.ts'
 import { configFileText } from '../config-file.ts'
+import { recordGuards } from '../guards.ts'
 import { homePaths } from '../home-paths.ts'
 import { peerIdOfHome } from '../keys.ts'
 import { type NodeConfig, optionKeys, optionOf } from '../options.ts'
@@ -17,7 +23,8 @@ const sharedOptions: readonly string[] = [
   'history',
 ]
 
-export async function writePublicFiles(home: string, config: NodeConfig, directory: string): Promise<void> {
+export async function writePublicFiles(home: string, settings: Settings, directory: string): Promise<void> {
+  const { config } = settings
   // The same rule as for peer exchange.
   const isPublic = (peer: string) =>
     config.pex === 'on' && !config.privatePeerIds.some((id) => peer.endsWith(id))
@@ -34,6 +41,18 @@ export async function writePublicFiles(home: string, config: NodeConfig, directo
   const bootstrap = [...new Set([...ownAddresses, ...config.bootstrap])].filter(isPublic)
   const shared = { ...Object.fromEntries(chosen.map((key) => [key, config[key]])), bootstrap }
   replaceFileSync(join(directory, 'config.yaml'), configFileText(shared, []))
+  const guards = guardsOfCopy(home, settings)
+  if (guards !== undefined) recordGuards(directory, { ...defaultConfig(), ...guards })
+}
+
+/** What keeps a copy as restricted as this node, although it gets no accounts. A home may keep its own config.yaml, so these go
+ *  to guards.yaml. Undefined if anybody may read, or the chain id closes the copy. */
+function guardsOfCopy(home: string, settings: Settings): Partial<NodeConfig> | undefined {
+  if (closesAccounts(settings.config))
+    return isClosedGenesis(homePaths(home).genesis) ? undefined : { closed: 'on' }
+  // A lost or invalid accounts file may have restricted reading.
+  const isPublic = quietly(() => !restrictsReading(accountsOfHome(home, settings) ?? {}))
+  return isPublic ? undefined : { permissioned: 'on', requireAccounts: 'on' }
 }
 
 /** Peers are only hints, so a damaged list counts as empty. */

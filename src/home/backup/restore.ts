@@ -100,7 +100,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
   if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(directory, home, contents)
-  // A backup without keys brings no access settings, and a home keeps its own.
+  // A backup without keys brings no accounts, and a home keeps its own.
   const needsUpgrade = isFromEarlierRelease(home) || (contents.source !== undefined && !contents.isUpgraded)
   const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
@@ -266,6 +266,9 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
   const names = [...fileNames.filter((name) => name !== listName && name in contents.files), ...retired]
   const saved = new Map(names.map((name) => [name, readFile(join(directory, name))]))
   if (contents.denials !== undefined) saved.set('denials.json', Buffer.from(contents.denials))
+  // Another node's checkpoint brings no messages, so it changes nothing about who may read at a configured home.
+  if (contents.source === undefined && contents.database === undefined && exists(homePaths(home).config))
+    saved.delete('guards.yaml')
   const add = (name: string, path = join(home, name), mode = 0o600): void => {
     const bytes = saved.get(name)
     if (bytes === undefined) return

@@ -355,7 +355,7 @@ describe('diseq backup', () => {
     await save('--no-keys', '--database')
     assert.equal(
       readdirSync(backup).sort().join(' '),
-      'backup.json checkpoint.json config.yaml database database.files genesis.json peers.json',
+      'backup.json checkpoint.json config.yaml database database.files genesis.json guards.yaml peers.json',
     )
     assert.deepEqual(
       (await peersIn(backup)).map(({ peerId }) => peerId),

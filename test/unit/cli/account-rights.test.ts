@@ -13,8 +13,9 @@ import {
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client, ClientError } from '../../../src/client/index.ts'
-import { markUpgraded } from '../../../src/home/access-checks.ts'
+import { checkAccessSettings, markUpgraded } from '../../../src/home/access-checks.ts'
 import { contentsIn, contentsText } from '../../../src/home/backup/contents.ts'
+import { loadSettings } from '../../../src/home/config.ts'
 import { recordAccounts } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
@@ -191,6 +192,50 @@ test('a restore also holds persistent peers, private peers and anonymous rights'
   assert.deepEqual(await rights(), ['', '', '', ''])
   await succeeds('access', 'confirm', '--home', restored)
   assert.deepEqual(await rights(), Array(4).fill('*,*'))
+})
+
+test('a node does not start without the restrictions in a file that it does not read', async (t) => {
+  const { home, paths, run, fails } = aHome(t)
+  const [config, accounts] = [join(home, 'config.yml'), join(home, 'accounts.yml')]
+  const check = () => checkAccessSettings(home, loadSettings({ home, env: {} }))
+  writeFileSync(accounts, 'accounts: {}\n')
+  await assert.rejects(check, /accounts\.yml: a node does not read this file.* to \S+accounts\.yaml/)
+  await fails('list', /accounts\.yml: a node does not read this file/)
+  await run('add acme')
+  await check()
+  writeFileSync(config, '#closed: on\nmaxPeers: 8\n')
+  await check()
+  appendFileSync(config, 'closed: on\n')
+  await assert.rejects(check, /config\.yml: a node does not read this file.* to \S+config\.yaml/)
+  appendFileSync(paths.config, 'closed: off\n')
+  await check()
+  writeFileSync(config, 'maxPeers: 8\n')
+  rmSync(paths.config)
+  await assert.rejects(check, /config\.yml: a node does not read this file/)
+})
+
+test('a backup without keys of a node that restricts reading restores as no open node', async (t) => {
+  const { home, paths, run } = aHome(t)
+  const copy = async () => {
+    const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
+    await succeeds('backup', backup, '--no-keys', '--home', home)
+    await succeeds('restore', backup, '--home', restored)
+    const { config } = loadSettings({ home: restored, env: {} })
+    return { restored, guards: [config.closed, config.permissioned, config.requireAccounts].join() }
+  }
+  assert.equal((await copy()).guards, 'off,off,off')
+  await run('add acme --of self')
+  const { restored, guards } = await copy()
+  assert.equal(guards, 'off,on,on')
+  await refuses(/has had accounts.*--new-file/, 'accounts', 'list', '--home', restored)
+  await succeeds('accounts', 'add', 'own', '--new-file', '--home', restored)
+  assert.deepEqual((await storedAccess(restored)).anonymousPeers.reads, [])
+  await run('set anonymousClients --read all')
+  assert.equal((await copy()).guards, 'off,off,off')
+  writeFileSync(paths.accounts, 'invalid')
+  assert.equal((await copy()).guards, 'off,on,on')
+  appendFileSync(paths.config, 'closed: on\n')
+  assert.equal((await copy()).guards, 'on,on,on')
 })
 
 test("an earlier release's backup needs the upgrade steps, also after a checkpoint is restored on top", async (t) => {
