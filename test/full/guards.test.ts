@@ -84,12 +84,6 @@ test('in a closed network', async (t) => {
       ...closed,
       accounts: { ...file.accounts, dora: { read: 'all', peers } },
     })
-    const first = start(t, follower)
-    assert.equal(await first.ended, 2)
-    assert.match(first.output, /turning permissioned and requireAccounts on/)
-    await refuses(start(t, follower))
-    for (const path of [homePaths(follower).guards, homePaths(follower).database])
-      rmSync(path, { recursive: true })
     await refuses(start(t, follower, { DISEQ_KEEP_GUARDS: 'on' }))
     assert.equal((await diseq(['accounts', 'add', 'dora', '--new-file', '--home', follower])).code, 0)
     const guarded = start(t, follower)

@@ -25,7 +25,7 @@ test('on a node with default settings', async (t) => {
     await waitFor('the follower is disconnected', async () => (await peerCount()) === 0)
     await succeeds(...argsOf(`accounts add dora --peer ${peerIdOfHome(follower.home)}`))
     await follower.stop()
-    await follower.start('--permissioned', 'off')
+    await follower.start()
     await waitForReady(follower.url)
     await follower.stop()
   })

@@ -3,7 +3,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Accounts } from '../../accounts/index.ts'
 import type { ApiPorts, SubmitRefusal } from '../../api/index.ts'
-import type { Settings } from '../../home/config.ts'
 import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { type Guards, type Network, parseAddress } from '../../network/index.ts'
@@ -26,14 +25,10 @@ const unknownNetwork: SubmitRefusal = {
     'this new node has yet to learn from its peers whether the network is closed; try another, or retry shortly',
 }
 
-/** `restricted`: what a node announces whose accounts restrict reading. */
-type Claim = Guard | 'restricted'
-
-const claims: Readonly<Record<Claim, (guards: Guards) => boolean>> = {
+const claims: Readonly<Record<Guard, (guards: Guards) => boolean>> = {
   permissioned: (guards: Guards) => guards.isPermissioned,
   requireAccounts: (guards: Guards) => guards.hasAccounts === true,
   closed: (guards: Guards) => guards.isClosed === true,
-  restricted: (guards: Guards) => guards.isPermissioned && guards.hasAccounts === true,
 }
 
 /** The reason of a node that stops in order to start again with the guards that it has recorded. */
@@ -59,30 +54,11 @@ interface Survey {
 
 /** Whether the network has a guard: so many validators claim it that one of them is honest, or a host does, or all peers
  *  that the node depends on. */
-export function isGuarded(guard: Claim, { met, powerOf, faultyMax, hosts, isDependent }: Survey): boolean {
+export function isGuarded(guard: Guard, { met, powerOf, faultyMax, hosts, isDependent }: Survey): boolean {
   const claiming = [...met].flatMap(([peer, guards]) => (claims[guard](guards) ? peer : []))
   // Nodes of open networks look for `closed` too, and pass it on, so meeting a faulty validator first must not suffice.
   const isUnanimous = guard !== 'closed' && isDependent && met.size > 0 && claiming.length === met.size
   return isUnanimous || powerOf(claiming) > faultyMax || claiming.some((peer) => hosts.includes(peer))
-}
-
-/** Whether a new follower adopts the guards of a host that restricts reading, even without `keepGuards`. A sentry does not: it
- *  exists to face the peers that its validator refuses. */
-export function inheritsRestriction({ config, chosen }: Settings, own: Guards): boolean {
-  return !own.isPermissioned && chosen.permissioned === undefined && config.privatePeerIds.length === 0
-}
-
-/** @param strict the survey with only those hosts that the node trusts. */
-function guardsToAdopt(
-  lacking: readonly Guard[],
-  { survey, strict, inherits }: Record<'survey' | 'strict', Survey> & { readonly inherits: boolean },
-): Guard[] {
-  const shown = lacking.filter((guard) => isGuarded(guard, guard === 'closed' ? strict : survey))
-  // `closed` brings the others, and lets the node start without an accounts file.
-  if (shown.includes('closed')) return ['closed']
-  // As with `closed`, meeting a faulty validator first must not stop a node of an open network.
-  const isRestricted = inherits && isGuarded('restricted', { ...strict, isDependent: false })
-  return isRestricted ? ['permissioned', 'requireAccounts'] : shown
 }
 
 interface StartingNode {
@@ -150,7 +126,6 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
   const met = new Map<PeerId, Guards>()
   // A node that has run before may be needed, and is not stopped on one peer's word.
   const isNew = home.store.tip.height === 0
-  const isNewFollower = isNew && replica.validator === undefined
   const hosts = isNew ? hostsOf(home, replica) : []
   const powerOf = (peers: readonly PeerId[], own?: number) =>
     [...new Set([...peers.map((peer) => sets.members.get(peer)), own])].reduce<number>(
@@ -174,8 +149,9 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
     const survey = { met, powerOf, faultyMax, hosts, isDependent: isNew && isHoldOver }
     // Anybody may run a bootstrap peer of an open network.
     const strict = { ...survey, hosts: hosts.filter((peer) => network.access.isTrusted(peer)) }
-    const inherits = isNewFollower && inheritsRestriction(home.settings, network.guards)
-    const found = guardsToAdopt(lacking(), { survey, strict, inherits })
+    const shown = lacking().filter((guard) => isGuarded(guard, guard === 'closed' ? strict : survey))
+    // `closed` brings the others, and lets the node start without an accounts file.
+    const found = shown.includes('closed') ? (['closed'] as const) : shown
     if (found.length > 0) {
       clearInterval(timer)
       home.log.warn({ peers: [...met.keys()] }, `the network is closed; turning ${found.join(' and ')} on`)

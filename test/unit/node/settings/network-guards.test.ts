@@ -4,8 +4,7 @@ import { test } from 'node:test'
 import { type Flags, loadSettings } from '../../../../src/home/config.ts'
 import { guardsIn } from '../../../../src/network/patches/user-agent.ts'
 import { lackingGuards } from '../../../../src/home/guard-rules.ts'
-import { publicKeysOf, randomKeys } from '../../../../src/home/keys.ts'
-import { inheritsRestriction, isGuarded } from '../../../../src/node/settings/network-guards.ts'
+import { isGuarded } from '../../../../src/node/settings/network-guards.ts'
 import { accountWarnings, closedWarnings } from '../../../../src/node/health/permissions-view.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { tempDir } from '../../../support/scope.ts'
@@ -31,22 +30,6 @@ test('a network has a guard if more than the faulty power claims it, or a host, 
   assert.equal(found([closed, open], { hosts: ['p1'], isDependent: true }), '')
   assert.equal(found([closed], { isDependent: true }), 'permissioned,requireAccounts')
   assert.equal(found([], { isDependent: true }), '')
-})
-
-test('a new follower takes over the restriction of a host with both guards, unless it is a sentry or has decided', (t) => {
-  const isRestricted = (agent: string) => {
-    const hosts = ['p0' as PeerId]
-    const survey = { met: claimsOf([agent]), powerOf: () => 1, faultyMax: 1, hosts, isDependent: false }
-    return isGuarded('restricted', survey)
-  }
-  const agents = [closed, released, 'diseq/1 permissioned no-accounts', 'diseq/1 accounts', open]
-  assert.deepEqual(agents.filter(isRestricted), [closed])
-  const inherits = (flags: Flags, own = open) =>
-    inheritsRestriction(loadSettings({ home: tempDir(t), flags, env: {} }), guardsIn(own))
-  assert.equal(inherits({}), true)
-  assert.equal(inherits({}, closed), false)
-  assert.equal(inherits({ permissioned: 'off' }), false)
-  assert.equal(inherits({ privatePeerIds: publicKeysOf(randomKeys()).peerId }), false)
 })
 
 test('one faulty validator cannot close a new node of an open network by being the first that it meets', () => {
