@@ -123,6 +123,7 @@ export class Lane {
     // This is where a process with nothing else to do exits.
     if (!isUrgent()) await sleep(0)
     while (!isUrgent() && unattendedHandshakes > 0) await sleep(pollMs)
+    if (this.#sending.queue.isEmpty) return undefined
     const nowMs = now()
     const waitMsOf = (node: string) => Math.max(0, (this.#retryAtMs.get(node) ?? 0) - nowMs)
     const node = this.#order

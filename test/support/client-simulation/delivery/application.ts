@@ -54,6 +54,7 @@ export class Application {
   /** The ids that the client has given up on, and passed to `onFailure`. */
   readonly reported = new Set<string>()
   #client: Client
+  readonly #closed: Client[] = []
   readonly #options: ClientOptions
   /** How often the application has connected anew. */
   #connection = 0
@@ -77,6 +78,11 @@ export class Application {
 
   start(): void {
     for (const step of this.plan.steps) this.#context.clock.at(step.atMs, () => void this.take(step))
+  }
+
+  /** All clients of a process take turns at handshakes, so one that is left open would hold up those of later runs. */
+  end(): void {
+    for (const client of [...this.#closed, this.#client]) abandonSends(client)
   }
 
   async take(step: Omit<Step, 'atMs'>): Promise<Outcome> {
@@ -114,6 +120,7 @@ export class Application {
       return
     }
     const client = this.#client
+    this.#closed.push(client)
     this.#client = new Client(this.#options)
     this.#connection += 1
     const error = await this.program.call('flush', () => client.flush({ timeoutMs: 0 }))

@@ -52,6 +52,8 @@ export async function runDelivery(
     await context.clock.sleep(endOf(scenario))
     await playEnding({ scenario, world, applications, context })
     for (const each of applications) checkApplication(each, chain, witness)
+    for (const each of applications) runAs(each.plan.name, () => each.end())
+    await context.clock.sleep(1)
   })
   const parcels = applications.flatMap((each) => [...each.parcels.values()])
   const acknowledged = parcels.filter(({ acknowledgedAtMs }) => acknowledgedAtMs !== undefined)
