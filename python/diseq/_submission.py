@@ -26,6 +26,8 @@ class Ledger:
     sent_count = 0
     exposed_count = 0
     """No node can have a message from this index on."""
+    may_have_stored_repeat = False
+    """A node that has pruned a repeat's first copy may have taken it as new."""
     has_ended = False
     """Its caller no longer waits."""
     error: Exception | None = None
@@ -56,6 +58,7 @@ class Ledger:
         sent = [each for each in slots[:-1] if not isinstance(each, Message)]
         unsent = [each for each in slots if isinstance(each, Message)]
         may_become_final = len(sent) < (self.exposed_count if has_ended else len(slots) - 1)
+        may_become_final |= self.may_have_stored_repeat
         # A node also refuses the resend of a split group, whose messages are final.
         may_become_final |= isinstance(error, Error) and error.code == 'not-a-group'
         # Several calls can end with one object, as when their sources await one future. Only the first may write to it.

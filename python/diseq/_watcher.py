@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping, Sequence
 from itertools import accumulate, takewhile
 
-from ._errors import Error, busy, not_sequenced, unconfirmed
+from ._errors import Error, RefusedError, busy, not_sequenced, unconfirmed
 from ._link import Anchor, Link
 from ._lookups import OPEN_STATES, Lookups, States
 from ._messages import MAX_REQUEST_MESSAGES
@@ -90,7 +90,15 @@ class Watcher:
 
     async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:
         messages = {key: each for entry in entries for key, each in entry.open.items()}
-        states = await self.retire_final(link, entries)
+        try:
+            states = await self.retire_final(link, entries)
+        except RefusedError as error:
+            # A node keeps ids for longer than blocks. It would acknowledge every resend of a message that it can no
+            # longer prove, until it has pruned the id too and sequences the message again.
+            if error.status == 410:
+                final = _ids_with(await self._lookups.at_link(link, list(messages)), 'final')
+                self._offer_to_others(link, entries, dict.fromkeys(final, error))
+            raise
         if _ids_with(states, 'unknown'):
             raise busy(link.node.url, 'has lost messages that it had acknowledged', 'busy')
         failed = {each: state for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)}

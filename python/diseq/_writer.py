@@ -332,6 +332,7 @@ class Writer:
         # A repeat within the entry has the id of a message that was stored.
         foreign = [entry.messages[at].id for at in repeats if entry.start + at not in call.duplicates]
         call.duplicates.update(entry.start + at for at in repeats)
+        call.may_have_stored_repeat |= bool(repeats) and entry.copies > 1
         call.acknowledge(len(entry.messages), {*marks, *repeats}, int(entry.lowest_since))
         if foreign or not entry.open:
             self._queue.settle([entry], foreign)

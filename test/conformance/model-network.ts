@@ -245,7 +245,10 @@ export class ModelNetwork extends EventEmitter {
     if (saysBehind && messages.some(({ state }) => state === 'unknown'))
       return refuse(response, { status: 503, code, reasonCode: 'catching-up' })
     const final = messages.filter((each): each is State & Position => each.state === 'final')
-    const byHeight = [...Map.groupBy(final, ({ height }) => height)].sort(([a], [b]) => a - b)
+    const provable = final.filter(({ height }) => height >= node.minProven)
+    if (isProof && provable.length === 0 && final.length > 0)
+      return refuse(response, { status: 410, code: 'pruned' })
+    const byHeight = [...Map.groupBy(provable, ({ height }) => height)].sort(([a], [b]) => a - b)
     const proofOf = ([height, some]: (typeof byHeight)[number]) =>
       this.blocks.positionsProof(
         height,

@@ -79,6 +79,8 @@ export class ModelNode {
   tip: number | null = null
   /** It has pruned the blocks below this one, with their ids. */
   minSince = 1
+  /** It has pruned the blocks below this one, but may still have their ids. */
+  minProven = 1
   isForeign = false
   /** A proxy refuses `/v1/status`. */
   isStatusClosed = false

@@ -324,13 +324,14 @@ function resultsOf(states: readonly MessageState[]): Sent[] {
 
 /** Makes the error of `Client.sendMany` cover the messages that it had yielded before. */
 function afterSent(
-  { node, duplicates = [], stored = [], ids = [] }: ClientError,
+  { node, duplicates = [], stored = [], ids = [], mayBecomeFinal }: ClientError,
   sent: readonly Sent[],
 ): ClientError {
   return duplicateError(node, {
     duplicates: duplicates.map((at) => sent.length + at),
     stored: [...sent.keys(), ...stored.map((at) => sent.length + at)],
     ids: [...sent.map(({ id }) => id), ...ids],
+    mayBecomeFinal,
   })
 }
 

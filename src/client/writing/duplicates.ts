@@ -11,14 +11,21 @@ interface Outcome {
   readonly stored: readonly number[]
   /** Of the stored messages. */
   readonly ids: readonly MessageId[]
+  /** Whether a node that has pruned a repeat's first copy may have taken it as new. */
+  readonly mayBecomeFinal?: boolean | undefined
 }
 
-export function duplicateError(node: string, { duplicates, stored, ids }: Outcome): ClientError {
+export function duplicateError(node: string, outcome: Outcome): ClientError {
+  const { duplicates, stored, ids } = outcome
+  const mayBecomeFinal = stored.length > 0 || outcome.mayBecomeFinal === true
   const repeats = `${listed(duplicates)} ${duplicates.length === 1 ? 'repeats an earlier one' : 'repeat earlier ones'}`
-  const others = stored.length === 0 ? 'nothing was stored' : `only ${listed(stored)} got stored`
+  const others =
+    stored.length === 0
+      ? `nothing ${mayBecomeFinal ? 'new ' : ''}was stored`
+      : `only ${listed(stored)} got stored`
   const remedies =
     'to send equal data again, give each message its own timestamp; if repeats are retries, set the option repeatsAreRetries'
-  const details = { node, duplicates, stored, ids, index: duplicates[0], mayBecomeFinal: stored.length > 0 }
+  const details = { node, duplicates, stored, ids, index: duplicates[0], mayBecomeFinal }
   return new ClientError('duplicate', `${repeats}, so ${others}: ${remedies}`, details)
 }
 

@@ -218,6 +218,12 @@ export class Entry {
     return union(this.#finalBefore, this.#acknowledgedCount === this.copies ? this.#listed : none)
   }
 
+  /** Whether every request that may have stored these messages has listed them as duplicates. */
+  wereAllListed(indexes: readonly number[]): boolean {
+    const listed = new Set(this.#listed)
+    return this.#acknowledgedCount === this.copies && indexes.every((at) => listed.has(at))
+  }
+
   /** The duplicates that may be new events: they are plain, and no failed call explains them. */
   get repeats(): readonly number[] {
     if (this.duplicates.length === 0) return none

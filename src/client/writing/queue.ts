@@ -294,12 +294,14 @@ function repeatsIn(ids: Entry['ids']): ReadonlySet<number> {
   return repeats
 }
 
-function errorForRepeats({ states }: Entry, node: string, duplicates: readonly number[]): ClientError {
+function errorForRepeats(entry: Entry, node: string, duplicates: readonly number[]): ClientError {
+  const { states } = entry
   const isRepeat = new Set(duplicates)
   const stored = [...states.keys()].filter((at) => !isRepeat.has(at))
   return duplicateError(node, {
     duplicates,
     stored,
     ids: stored.map((at) => (states[at] as MessageState).id),
+    mayBecomeFinal: !entry.wereAllListed(duplicates),
   })
 }

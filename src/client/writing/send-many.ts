@@ -158,7 +158,12 @@ async function allDuplicatesOf(
   { queue }: Sender,
 ): Promise<ClientError> {
   for (const { entry } of calls) if (entry?.copies === 0) queue.fail(entry, new Error('withdrawn'))
-  const outcome = { duplicates: [] as number[], stored: [] as number[], ids: [] as MessageId[] }
+  const outcome = {
+    duplicates: [] as number[],
+    stored: [] as number[],
+    ids: [] as MessageId[],
+    mayBecomeFinal: false,
+  }
   let start = 0
   for (const { sent, count, entry } of calls) {
     const error: unknown = await sent.then(
@@ -166,6 +171,7 @@ async function allDuplicatesOf(
       (thrown: unknown) => thrown,
     )
     const own = isDuplicateError(error) ? error : undefined
+    outcome.mayBecomeFinal ||= own?.mayBecomeFinal === true
     for (const at of own?.duplicates ?? []) outcome.duplicates.push(start + at)
     // An array whose outcome is unknown counts as stored, so that nobody sends it again with new timestamps.
     for (const at of own?.stored ?? (entry?.copies ? entry.ids.keys() : [])) {

@@ -141,7 +141,7 @@ function expiry({ parcel, at, copies }: Fate): string | undefined {
 
 /** The application's messages are valid until they expire. Only a node that has not heard of the latest blocks may take
  *  their `expiresAt` to be too far ahead. */
-function refusal({ parcel, at, posts }: Fate, { chain }: Evidence): string | undefined {
+function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): string | undefined {
   const { expiresAt, outcomes } = parcel
   const isUnaware = ({ result, isReady, bestKnownHeight }: Post) =>
     result === 'expired' && isReady && expiresAt > bestKnownHeight + chain.eraBlocks
@@ -150,6 +150,8 @@ function refusal({ parcel, at, posts }: Fate, { chain }: Evidence): string | und
     if (error === undefined)
       return states[at]?.state === 'refused' || (states[at]?.state === 'expired' && end.height < expiresAt)
     if (error.code !== 'refused' || error.status === undefined) return false
+    // With a genesis file, a wait must not succeed without a proof (protocol CL11).
+    if (isUnprovable(error)) return copies.length === 0
     if (isTooFarAhead(error)) return !during(outcome, posts).some(isUnaware)
     return ![410, 422].includes(error.status) || end.height < expiresAt
   })
@@ -257,6 +259,10 @@ function during<T extends { readonly atMs: number }>({ start, end }: Outcome, ev
 /** The API says so only in words. */
 function isTooFarAhead({ message }: Error): boolean {
   return message.includes('is too far ahead')
+}
+
+function isUnprovable({ message }: Error): boolean {
+  return message.includes('request the proofs from a node that keeps all blocks')
 }
 
 function isAccepted({ result }: Post): boolean {
