@@ -169,7 +169,7 @@ function absence(
     .filter(({ start }) => start.atMs > chain.abandoned.atMs)
     .filter(({ kind, index, start }) => kind !== 'send' && index === at && start.height >= first.height)
     .filter(({ states, error }) =>
-      error === undefined ? states[at] === undefined : error.code === 'refused',
+      error === undefined ? states[at] === undefined : error.code === 'refused' && !isUnprovable(error),
     )
     .find((outcome) => {
       const lagging = outcome.kind === 'wait' ? ['catching-up', 'no-validators'] : ['catching-up']
