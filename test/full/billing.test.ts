@@ -34,7 +34,7 @@ test('after an upgrade, a kill, retries and fanout, every node gives the bill th
   upgraded.program = join(unpackRelease(lastRelease), 'src', 'cli', 'main.ts')
   await network.start()
   const nodes = network.nodes.map(({ url }) => ({ url, token: tokenOf('acme') }))
-  const client = new Client({ nodes, fanout: 2 })
+  const client = new Client({ nodes, fanout: 2, repeatsAreRetries: true })
   const genesis = JSON.stringify(await client.genesis())
   const trusted = trustGenesis(genesis)
   assert(trusted.ok)
