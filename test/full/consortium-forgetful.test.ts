@@ -90,7 +90,8 @@ test('a company forgets a step of a change of members', {
     await consortium.loseServer('ben')
     await consortium.take(consortium.stepsOf('A lost server', { dan: 'ben' }).slice(0, -1))
     const ben = consortium.server('ben')
-    assert.doesNotMatch(ben.read('var/lib/diseq/config.yaml'), new RegExp(dansId))
+    // The backup lacks the denial, although Dan owns an entry of its allowlist.
+    assert.doesNotMatch(ben.read('var/lib/diseq/config.yaml'), new RegExp(`- ${dansId}`))
     for (const server of expelled) {
       await untilRefused(server.nodeSeed, ben)
       await shutOut(consortium, server)
