@@ -40,6 +40,8 @@ class Link:
     """Of a request. A refusal that names no message halves it."""
     is_at_tip = True
     """The node knew that it had the latest blocks. Any other may take a repeat for a new message."""
+    has_old_anchor = False
+    """The node was not at the tip, and may have caught up since its handshake."""
     is_doubted = False
     """The node has failed a call by its own word, so the client leaves it once it holds nothing."""
 
@@ -74,9 +76,9 @@ class Anchor:
             if self.verifier is None:
                 self.advance(link.watermark.height, link.watermark.block_id)
 
-    async def handshake(self, node: Node) -> Link:
+    async def handshake(self, node: Node, identity: str | None = None) -> Link:
         """Raises Error unless the node has the anchor. Its tip becomes the next one."""
-        request = Request('status', is_urgent=True)
+        request = Request('status', node_id=identity, is_urgent=True)
         response = await self._failover.respond(node, request)
         status = node.body_of(request, response)
         height, block_id = _tip_of(node, status)

@@ -104,6 +104,8 @@ class Writer:
                 # A link holds entries for so long without a sweep only if the event loop has not been running.
                 queue.link = link if link.held else None
                 await self._sweep(link)
+            elif link.has_old_anchor and not all(each.copies for each in link.due):
+                await self._renew(link)
             elif request := queue.next_request(link):
                 await self._write(link, request)
             elif not link.is_at_tip and any(map(queue.needs_verdict, link.due)):
@@ -210,6 +212,14 @@ class Writer:
         current = [each for each in links if each.tip_height >= self._anchor.height] or links[-1:]
         return min(current, key=lambda each: self._queue.left.get(each.identity, -math.inf))
 
+    async def _renew(self, link: Link) -> None:
+        """A message keeps the age that the anchor gives its first write, and a pruning node refuses one that looks old."""
+        link.has_old_anchor = False
+        try:
+            link.is_at_tip = (await self._anchor.handshake(link.node, link.identity)).is_at_tip
+        except Error as error:
+            self._end(link, error)
+
     def _leave(self, link: Link) -> None:
         self._queue.link, self._queue.left[link.identity] = None, time.monotonic()
         self._failover.demote(link.node)
@@ -314,6 +324,7 @@ class Writer:
             start += len(entry.messages)
         repeats = await self._repeats_of(link, marks, _number_of(response, 'diseq-min-height', 0))
         ticket = _number_of(response, 'diseq-ticket', math.inf)
+        link.has_old_anchor = not link.is_at_tip
         link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
         link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))
         if link is self._queue.link:

@@ -104,7 +104,7 @@ export class Link implements QueueReader {
   readonly sending: Sending
   readonly node: string
   readonly nodeId: string | undefined
-  readonly isAtTip: boolean
+  isAtTip: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
   /** The entries that it has acknowledged, in order, with their tickets: Infinity if it gave none. */

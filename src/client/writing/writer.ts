@@ -18,7 +18,7 @@ import { childOf } from '../core/signals.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { MessageState } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
-import { type Link, patienceMs, requestBytesMax } from './link.ts'
+import { type Link, patienceMs, requestBytesMax, shakeHands } from './link.ts'
 import { lookUp, watermarkOf } from './lookup.ts'
 import { onRefusal } from './refusals.ts'
 import { idsOf, type Part } from './verdicts.ts'
@@ -61,8 +61,17 @@ async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined
   return undefined
 }
 
-function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | undefined> | undefined {
-  return holdBack(link, entries) ? undefined : link.ask((own) => post(own, link, entries))
+function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | undefined> {
+  return link.ask(async (own) => {
+    if (mayHaveOldAnchor(link) && entries.some(({ copies }) => copies === 0))
+      link.isAtTip = (await shakeHands(own, link.sending.anchor, new Set())).isAtTip
+    return holdBack(link, entries) ? undefined : post(own, link, entries)
+  })
+}
+
+/** A message keeps the age that the anchor gives its first write, and a pruning node refuses one that looks old. */
+function mayHaveOldAnchor({ hasAcknowledged, isAtTip, activeAtMs, sending }: Link): boolean {
+  return (hasAcknowledged && !isAtTip) || sending.context.now() - activeAtMs > idleMs
 }
 
 /** Lets the callers that were just woken make their next calls, so that those share a request. A result takes a few
