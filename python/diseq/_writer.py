@@ -213,7 +213,7 @@ class Writer:
         return min(current, key=lambda each: self._queue.left.get(each.identity, -math.inf))
 
     async def _renew(self, link: Link) -> None:
-        """A message keeps the age that the anchor gives its first write, and a pruning node refuses one that looks old."""
+        """A message keeps the age of the anchor at its first write, and a pruning node refuses one that looks old."""
         link.has_old_anchor = False
         try:
             link.is_at_tip = (await self._anchor.handshake(link.node, link.identity)).is_at_tip
