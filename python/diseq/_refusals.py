@@ -104,9 +104,12 @@ class Refusals:
         return unconfirmed(error) if isinstance(error, NotSequencedError) and is_alone else error
 
     def _end_overdue(self, link: Link, blockers: dict[QueueEntry, QueueEntry | None]) -> None:
-        """Ends the calls that wait for room in the window, or for an old entry, while nothing settles."""
+        """Ends the calls that wait for an entry that no node takes, or for room in the window while nothing settles."""
         overdue = time.monotonic() - max(self._failover.busy_timeout, STALL_SECONDS)
-        for entry, blocker in blockers.items() if self._queue.progress_at < overdue else ():
+        for entry, blocker in blockers.items():
+            # Only room in the window can come from the progress of other namespaces.
+            if self._queue.progress_at >= overdue and not (blocker and blocker.refusals):
+                continue
             is_waiting = blocker and not entry.refusals and not isinstance(blocker.refusals.get(link.node), BusyError)
             if entry.call and is_waiting and entry.created_at < overdue:
                 self._queue.end(entry.call, busy(link.node.url, _STILL_PENDING, 'busy'))

@@ -93,12 +93,10 @@ class Watcher:
         try:
             states = await self.retire_final(link, entries)
         except RefusedError as error:
-            # A node keeps ids for longer than blocks. It would acknowledge every resend of a message that it can no
-            # longer prove, until it has pruned the id too and sequences the message again.
-            if error.status == 410:
-                final = _ids_with(await self._lookups.at_link(link, list(messages)), 'final')
-                self._offer_to_others(link, entries, dict.fromkeys(final, error))
-            raise
+            if error.status != 410:
+                raise
+            await self._settle_unprovable(link, entries, error)
+            return
         if _ids_with(states, 'unknown'):
             raise busy(link.node.url, 'has lost messages that it had acknowledged', 'busy')
         failed = {each: state for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)}
@@ -116,6 +114,27 @@ class Watcher:
             await self._expire(entries, errors)
         if doubted:
             self._offer_to_others(link, entries, doubted)
+
+    async def _settle_unprovable(self, link: Link, entries: Sequence[QueueEntry], error: Error) -> None:
+        """A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. A
+        node without those ids would sequence them again, so they are resent only if one with their block lacks them."""
+        claims = await self._lookups.at_link(link, [each for entry in entries for each in entry.open])
+        if not (final := _ids_with(claims, 'final')):
+            raise error
+        histories = await self._lookups.histories(self._anchor.height)
+        states, disputed = await self._lookups.everywhere(final), set[str]()
+        for each in final:
+            height = claims[each]['height']
+            reached = min(height, self._anchor.height)
+            if any(
+                node in states[each]['lackedBy'] and blocks.start <= height and reached < blocks.stop
+                for node, blocks in histories
+            ):
+                disputed.add(each)
+        link.is_doubted = True
+        self._give_up(entries, {each: error for each in final if each not in disputed}, states)
+        if disputed:
+            self._offer_to_others(link, entries, dict.fromkeys(disputed, error))
 
     def _offer_to_others(self, link: Link, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
         for entry in entries:

@@ -158,7 +158,11 @@ export class ModelNetwork extends EventEmitter {
     await this.#hold(node, response, () => !node.holdsStatus)
     const stall = node.fault === 'stalled' && { isReady: false, reasonCode: 'disk-stalled' }
     const { height, id } = this.#statedTipOf(node)
-    const tip = { finalHeight: height, finalBlockId: id, firstHeight: node.minSince }
+    const tip = {
+      finalHeight: height,
+      finalBlockId: id,
+      firstHeight: Math.max(node.minSince, node.minProven),
+    }
     this.#nameSettled(node, response)
     reply(response, 200, { isReady: true, ...tip, ...node.status, ...stall })
     this.emit(`${node.name} reports`)

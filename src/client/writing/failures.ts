@@ -5,7 +5,7 @@ import { isDown, pollMs } from '../core/retries.ts'
 import { LacksAnchor } from './anchor.ts'
 import type { Entry } from './entry.ts'
 import type { Sending } from './link.ts'
-import { giveUp } from './refusals.ts'
+import { failCallsBehind, giveUp } from './refusals.ts'
 
 export class Failures {
   readonly #sending: Sending
@@ -47,22 +47,21 @@ export class Failures {
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
     const [hopeless, told] = [new Map<Entry, ClientError>(), new Set<unknown>()]
+    const stuck = new Map<Entry, ClientError>()
     let thrown: unknown
     for (const entry of queue.entries) {
       const errors = entry.callers.size > 0 || entry.refusals?.size ? this.#errorsOf(entry) : [undefined]
       if (!errors.every((error) => error !== undefined)) continue
+      if (entry.refusals?.size && entry.copies > 0) stuck.set(entry, mostInformative(errors))
       if (this.#awaitsQuota(entry, errors, told) || this.#mayRecover(entry, errors)) continue
       const lasting = [...(entry.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
       const error = mostInformative(lasting.length > 0 ? lasting : errors)
       if (entry.callers.size > 0) thrown = error
-      // A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and loses it
-      // if its node comes back or the denial ends.
-      const isKept =
-        entry.isAcknowledged && lasting.every(isDenied) && errors.some((each) => !lasting.includes(each))
-      if (lasting.length > 0 && !isKept) hopeless.set(entry, error)
+      if (lasting.length > 0 && !isKept(entry, errors, lasting)) hopeless.set(entry, error)
       else queue.fail(entry, error)
     }
     if (hopeless.size > 0) await giveUp(this.#sending, hopeless)
+    failCallsBehind(this.#sending, stuck)
     return thrown
   }
 
@@ -113,6 +112,12 @@ export class Failures {
     const pauseMs = error instanceof Busy ? (error.status === 429 ? error.askedMs : error.waitMs) : pollMs
     return nowMs - sinceMs + pauseMs <= context.busyTimeoutMs
   }
+}
+
+/** A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and loses it if
+ *  its node comes back or the denial ends. @param lasting those of the errors that waiting does not heal. */
+function isKept(entry: Entry, errors: readonly ClientError[], lasting: readonly ClientError[]): boolean {
+  return entry.isAcknowledged && lasting.every(isDenied) && errors.some((each) => !lasting.includes(each))
 }
 
 /** A 412 is no refusal of the request: the node has restarted, or a load balancer keeps picking others. */

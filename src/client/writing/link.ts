@@ -252,6 +252,6 @@ export class Link implements QueueReader {
 }
 
 /** Whether no node has the entry, and an earlier call of its `sendMany` has failed. */
-function isAfterFailure({ copies, number, options }: Entry): boolean {
+export function isAfterFailure({ copies, number, options }: Entry): boolean {
   return copies === 0 && number > (options.sequence?.lastCall ?? number)
 }

@@ -11,7 +11,7 @@ import { messageProofPath } from '../json/paths.ts'
 import type { MessageState } from '../json/replies.ts'
 import { answerOf, fetchProof, type OfBlock } from '../verifying/fetch-proof.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
-import type { Anchor, BlockName } from './anchor.ts'
+import { Anchor, type BlockName } from './anchor.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
@@ -107,6 +107,16 @@ export function witnessesNeeded({ nodes }: CallContext): number {
   return Math.min(2, new Set(nodes).size)
 }
 
+/** Asks a node that has had no handshake. It may be on a chain that was rolled back, so its blocks move the anchor only
+ *  after one. @throws ClientError */
+async function lookUpUnlinked(context: OneNode, anchor: Anchor, query: Query): Promise<Lookup> {
+  const reached = new Anchor(anchor.sets)
+  const lookup = await lookUp(context, reached, query)
+  if (reached.height <= anchor.height) return lookup
+  const { nodeId } = await anchor.update(context, (status) => status.nodeId === lookup.nodeId)
+  return lookUp({ ...context, nodeId }, anchor, query)
+}
+
 /** Asks all nodes. A node that fails is skipped. */
 export async function lookUpEverywhere(
   context: CallContext,
@@ -120,7 +130,9 @@ export async function lookUpEverywhere(
   const distinct = [...surveyed.keys()]
   for (let at = 0; at < distinct.length; at += maxMessagesPerRequest) {
     const query = { ids: distinct.slice(at, at + maxMessagesPerRequest), isProven: true }
-    const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) => lookUp(own, anchor, query))
+    const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) =>
+      lookUpUnlinked(own, anchor, query),
+    )
     for (const { states, nodeId } of answers)
       for (const known of states) {
         const each = surveyed.get(known.id) as Surveyed

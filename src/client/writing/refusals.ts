@@ -11,7 +11,7 @@ import {
 } from '../core/errors.ts'
 import type { OneNode } from '../core/options.ts'
 import { pollMs } from '../core/retries.ts'
-import type { Entry } from './entry.ts'
+import type { Entry, OrderKey } from './entry.ts'
 import { type Link, patienceMs, type Sending } from './link.ts'
 import { type KnownState, lookUp, lookUpEverywhere, maxMessagesPerRequest } from './lookup.ts'
 import { confirmed, idsOf, type Part, settleAll } from './verdicts.ts'
@@ -127,8 +127,10 @@ async function dropExpired(context: OneNode, link: Link, expiresAt: number): Pro
 
 /** Ends entries that a node has refused for good. A node may have an earlier copy, so first all are asked: a final message
  *  counts as sent, and later messages must not overtake a pending one. */
-export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, ClientError>): Promise<void> {
-  const { context, queue, anchor } = sending
+export async function giveUp(
+  { context, queue, anchor }: Sending,
+  refused: ReadonlyMap<Entry, ClientError>,
+): Promise<void> {
   const mayExist = (entry: Entry, error: ClientError) =>
     !entry.ids.includes(undefined) && (entry.copies > 0 || isPruned(error))
   const parts = [...refused].flatMap(([entry, error]) =>
@@ -153,20 +155,22 @@ export async function giveUp(sending: Sending, refused: ReadonlyMap<Entry, Clien
     // A node accepts a group again once the batch that holds it is final.
     const mayPass = error.problemCode === 'not-a-group' && nowMs - entry.stuckSinceMs < context.busyTimeoutMs
     if (!entry.isAcknowledged && !mayPass) queue.fail(entry, error)
-    if (nowMs - entry.stuckSinceMs > Math.max(context.busyTimeoutMs, patienceMs))
-      failCallsBehind(sending, entry, error)
   }
 }
 
-/** Later messages must not overtake a pending one that no other node takes, so their calls end instead of waiting on. */
-function failCallsBehind({ queue }: Sending, first: Entry, cause: ClientError): void {
-  const { node } = cause
-  const sentence = `an earlier message is pending at another node, and ${node} refuses it: ${cause.message}`
-  for (const entry of queue.entries)
-    if (
-      entry.copies === 0 &&
-      entry.number > first.number &&
-      entry.keys.some((key) => first.keys.includes(key))
-    )
-      queue.fail(entry, new ClientError('busy', sentence, { node, cause }))
+/** Later messages must not overtake one that no node takes, so their calls end instead of waiting without a limit. */
+export function failCallsBehind({ context, queue }: Sending, stuck: ReadonlyMap<Entry, ClientError>): void {
+  const [causes, nowMs] = [new Map<OrderKey, ClientError>(), context.now()]
+  for (const entry of stuck.size > 0 ? queue.entries : []) {
+    const own = stuck.get(entry)
+    const cause = own ?? entry.keys.map((key) => causes.get(key)).find(Boolean)
+    if (cause === undefined) continue
+    for (const key of entry.keys) causes.set(key, cause)
+    const awaitsQuota = cause instanceof OverQuota && entry.options.onOverQuota !== undefined
+    if (own !== undefined || entry.isAcknowledged || entry.refusals?.size || awaitsQuota) continue
+    entry.stuckSinceMs ??= nowMs
+    if (nowMs - entry.stuckSinceMs <= Math.max(context.busyTimeoutMs, patienceMs)) continue
+    const sentence = `an earlier message is not final, and ${cause.node} refuses it: ${cause.message}`
+    queue.fail(entry, new ClientError('busy', sentence, { node: cause.node, cause }))
+  }
 }

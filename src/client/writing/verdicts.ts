@@ -1,7 +1,7 @@
 // Turns what a node says about the queue's messages into their results. With a genesis file, one node's word does not end
 // a message, because the program may then sign it again (protocol CL11).
 import type { MessageId } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
+import { ClientError, isPruned } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
@@ -10,7 +10,14 @@ import { askAll } from '../core/survey.ts'
 import type { MessageState, NodeStatus } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
 import type { Link, Sending } from './link.ts'
-import { isSettled, type KnownState, lookUpEverywhere, type Surveyed, witnessesNeeded } from './lookup.ts'
+import {
+  isSettled,
+  type KnownState,
+  lookUp,
+  lookUpEverywhere,
+  type Surveyed,
+  witnessesNeeded,
+} from './lookup.ts'
 
 /** An entry's messages in a request. */
 export interface Part {
@@ -66,6 +73,45 @@ export async function confirmed(
     queue.drop(entry, new ClientError('refused', sentence, { node, index: indexes[0] }), indexes)
   }
   return credible
+}
+
+/** A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. A node without
+ *  those ids would sequence them again, so they are resent only if one that has their block lacks them.
+ *  @throws the error, if it has another cause. */
+export async function settleUnprovable(
+  link: Link,
+  parts: readonly Part[],
+  error: unknown,
+): Promise<undefined> {
+  if (!(error instanceof ClientError && isPruned(error))) throw error
+  const { context, queue, anchor } = link.sending
+  const { states } = await link.ask((own) => lookUp(own, anchor, { ids: idsOf(parts), isProven: false }))
+  const heights = new Map(
+    states.flatMap(({ id, state, height }) => (state === 'final' ? [[id, height]] : [])),
+  )
+  if (heights.size === 0) throw error
+  const histories = await historiesOf(context, anchor.height)
+  const surveyed = await lookUpEverywhere(context, anchor, [...heights.keys()])
+  const isDisputed = ({ best, lackedBy }: Surveyed) => {
+    const height = heights.get(best.id) as number
+    const hasBlock = ({ firstHeight = 1, finalHeight }: History) =>
+      firstHeight <= height && finalHeight >= Math.min(height, anchor.height)
+    return histories.some((history) => lackedBy.includes(history.nodeId) && hasBlock(history))
+  }
+  link.isDoubted = true
+  for (const { entry, indexes } of parts) {
+    const [proven, unproven] = [new Map<number, MessageState>(), [] as number[]]
+    for (const at of indexes) {
+      const found = surveyed.get(entry.ids[at] as MessageId)
+      if (found === undefined || found.best.state === 'pending') continue
+      if (found.best.state === 'final') proven.set(at, found.best as MessageState)
+      else if (isDisputed(found)) link.revoke(entry, error)
+      else unproven.push(at)
+    }
+    queue.settle(entry, link.node, proven)
+    if (unproven.length > 0) queue.drop(entry, error, unproven)
+  }
+  return undefined
 }
 
 /** The blocks that each node has, once it has had a moment to reach this height. A node that fails is skipped. */

@@ -1,11 +1,11 @@
 // A link's watcher: finds out which of the entries that the node holds are settled. It never resends. If the node has lost
 // an entry, the link ends, and the next one starts at the head of the queue.
-import { ClientError, isPruned } from '../core/errors.ts'
+import { ClientError } from '../core/errors.ts'
 import { pollMs } from '../core/retries.ts'
 import type { Entry } from './entry.ts'
 import type { Link } from './link.ts'
 import { lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
-import { confirmed, idsOf, type Part, settleAll } from './verdicts.ts'
+import { confirmed, idsOf, type Part, settleAll, settleUnprovable } from './verdicts.ts'
 
 /** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
 const holdMs = 1_000
@@ -120,8 +120,8 @@ async function ask(
   const query = { ids: idsOf(parts), isProven, waitMs }
   const lookup = await link
     .ask((context) => lookUp(context, anchor, query))
-    .catch((error: unknown) => revokeUnprovable(link, parts, error))
-  if (lookup === undefined) return true
+    .catch((error: unknown) => settleUnprovable(link, parts, error))
+  if (lookup === undefined) return parts.some(({ entry }) => !link.held.has(entry))
   link.watermark = lookup.watermark
   const states = await confirmed(link, parts, lookup.states)
   let [position, hasProgress, lost] = [0, false, undefined as Entry | undefined]
@@ -142,19 +142,6 @@ async function ask(
   })
   if (lost !== undefined) throw lossOf(link, lost)
   return hasProgress
-}
-
-/** A node keeps ids for longer than blocks. It would acknowledge every resend of a message that it can no longer prove,
- *  until it has pruned the id too and sequences the message again. @throws any other error */
-async function revokeUnprovable(link: Link, parts: readonly Part[], error: unknown): Promise<undefined> {
-  if (!(error instanceof ClientError && isPruned(error))) throw error
-  const query = { ids: idsOf(parts), isProven: false }
-  const { states } = await link.ask((context) => lookUp(context, link.sending.anchor, query))
-  const final = new Set(states.flatMap(({ id, state }) => (state === 'final' ? id : [])))
-  const unprovable = parts.filter((part) => idsOf([part]).some((id) => final.has(id)))
-  if (unprovable.length === 0) throw error
-  for (const { entry } of unprovable) link.revoke(entry, error)
-  return undefined
 }
 
 /** Runs `retire`, and restarts the link's stall timer if its oldest entry has gone. */

@@ -18,7 +18,7 @@ import { childOf } from '../core/signals.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { MessageState } from '../json/replies.ts'
 import type { Entry } from './entry.ts'
-import { type Link, patienceMs, requestBytesMax, shakeHands } from './link.ts'
+import { isAfterFailure, type Link, patienceMs, requestBytesMax, shakeHands } from './link.ts'
 import { lookUp, watermarkOf } from './lookup.ts'
 import { onRefusal } from './refusals.ts'
 import { idsOf, type Part } from './verdicts.ts'
@@ -99,7 +99,9 @@ function holdBack(link: Link, entries: readonly Entry[]): boolean {
 async function post(context: OneNode, link: Link, entries: readonly Entry[]): Promise<'stale' | undefined> {
   let parts: readonly Part[] = []
   const send = () => {
-    parts = entries.filter((entry) => link.due.has(entry)).map((entry) => ({ entry, indexes: entry.toSend }))
+    parts = entries
+      .filter((entry) => link.due.has(entry) && !isAfterFailure(entry))
+      .map((entry) => ({ entry, indexes: entry.toSend }))
     return parts.length === 0
       ? Promise.resolve({ status: 202 } as ReceivedReply)
       : postOnce(context, link, parts)

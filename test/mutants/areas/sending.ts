@@ -8,6 +8,11 @@ export default [
     killedBy: 'a writer stays with the node of a balancer',
   },
   {
+    name: 'repeated-request-skips-a-failed-array',
+    patch: { file: 'client/writing/writer.ts', from: ' && !isAfterFailure(entry)', to: '' },
+    killedBy: 'sendMany omits an array from a repeated request',
+  },
+  {
     name: 'acknowledgement-unchecked',
     patch: {
       file: 'client/writing/writer.ts',

@@ -186,6 +186,33 @@ test('calls that the quota covers are accepted, although their shared request ex
   assert.ok(node.requests.length < 100, `${node.requests.length} requests`)
 })
 
+test('sendMany omits an array from a repeated request if an earlier one in it has timed out', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const { node, client } = aNode({ delay: () => 20 })
+  async function* arrays() {
+    yield [message(1)]
+    while (node.started === 0) await turn()
+    yield [message(2)]
+    t.mock.timers.tick(1_000)
+    yield [message(3)]
+  }
+  const states = client.sendMany(arrays(), { timeoutMs: 2_000 })
+  await states.next()
+  node.fault = () => {
+    node.fault = undefined
+    t.mock.timers.tick(1_500)
+    return problem(429, 'rate-limited')
+  }
+  // The program is busy, so `sendMany` has not heard of the timeout when the request is repeated.
+  await client.send([message(4, 'b')])
+  await assert.rejects(states.next(), { code: 'timeout' })
+  assert.deepEqual(node.requests[1].slice(0, 2), [2, 3])
+  assert.deepEqual(
+    node.accepted.map(({ timestamp }) => timestamp),
+    [1, 4],
+  )
+})
+
 test('an empty group does not end sendMany', async () => {
   const { client } = aNode()
   const groups = [[message(0)], [message(1)], [], [message(2)]]
