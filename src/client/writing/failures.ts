@@ -41,11 +41,15 @@ export class Failures {
     failure: ClientError | undefined,
     refused: ReadonlyMap<Entry, ClientError> = new Map(),
   ): Promise<unknown> {
-    const { queue } = this.#sending
     if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: queue.callCount })
     // Only a running node sends these errors.
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
+    return this.#endHopeless()
+  }
+
+  async #endHopeless(): Promise<unknown> {
+    const { queue } = this.#sending
     const [hopeless, told] = [new Map<Entry, ClientError>(), new Set<unknown>()]
     const stuck = new Map<Entry, ClientError>()
     let thrown: unknown
