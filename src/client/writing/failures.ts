@@ -41,7 +41,8 @@ export class Failures {
     failure: ClientError | undefined,
     refused: ReadonlyMap<Entry, ClientError> = new Map(),
   ): Promise<unknown> {
-    if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: queue.callCount })
+    const { callCount } = this.#sending.queue
+    if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: callCount })
     // Only a running node sends these errors.
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
