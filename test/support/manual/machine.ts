@@ -247,7 +247,8 @@ export class Machine {
     }
     // Entering a host resets the working directory.
     const entry = this.#launcher === undefined ? [] : [...this.#launcher, 'env', '-C', this.folder]
-    const [command = '', ...args] = [...entry, 'bash', '-c', script]
+    // Bash reads ~/.bashrc if its input is a socket, as a child's pipes are.
+    const [command = '', ...args] = [...entry, 'bash', '--norc', '-c', script]
     const child = spawn(this.#scope, command, args, {
       cwd: this.folder,
       env: {
