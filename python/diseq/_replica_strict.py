@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 lazy import sqlite3
 
+from ._replica_rowids import keep_rowids
 from ._replica_sql import OF_APPLICATION, bad_database, row_of, rows_of, text_of
 
 # The flags that change what a statement does, and whose default a driver or a build of SQLite may choose.
@@ -47,7 +48,8 @@ _NO_COMMIT = (
 class Strictness:
     def __init__(self, db: sqlite3.Connection) -> None:
         """Configures the connection."""
-        self._db, self._checked_schema, self._has_denied = db, None, False
+        self._db, self._has_denied = db, False
+        self._checked_schema: object = None
         # Only a newly compiled statement can change the schema or a flag, because a change expires the cached ones.
         self._may_have_changed = True
         # Whether a statement that writes to `diseq_rules` was compiled during `guard`, whose start expires all others.
@@ -94,15 +96,19 @@ class Strictness:
         Returns whether `diseq_rules` may have changed.
         """
         if self._may_have_changed:
-            schema = row_of(self._db, 'PRAGMA schema_version')[0]
-            if (
-                problem := (schema != self._checked_schema and self._problem_of_schema())
-                or self._problem_of_connection()
-            ):
+            is_changed = self._schema_version() != self._checked_schema
+            if problem := (is_changed and self._problem_of_schema()) or self._problem_of_connection():
                 raise bad_database(problem)
-            self._checked_schema, self._may_have_changed = schema, False
+            # The check at a start only reads, because another worker may hold the lock.
+            if is_changed and self._db.in_transaction:
+                keep_rowids(self._db)
+                self._checked_schema = self._schema_version()
+            self._may_have_changed = False
             return True
         return self._may_write_rules
+
+    def _schema_version(self) -> object:
+        return row_of(self._db, 'PRAGMA schema_version')[0]
 
     def _authorize(self, action: int, table: str | None, *_: object) -> int:
         self._may_write_rules |= table == 'diseq_rules' and action != _SQLITE_READ

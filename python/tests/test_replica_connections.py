@@ -218,3 +218,22 @@ class Statements(ReplicaCase):
                 replica = self.start(Log('a', 'b', 'c'), self.open(f'{self.file}{lasts}'), apply=apply, last=last)
                 outcomes = [each.outcome for each in replica.outcomes(after=0)]
             self.assertEqual(outcomes, [[0, 1], [1, 1], [2, 1]])
+
+    def test_see_the_same_rowids_after_a_vacuum(self) -> None:
+        tables = ['earlier', 'renamed', 'lines', '"a ""b"']
+        steps = [
+            ['ALTER TABLE lines RENAME TO renamed', 'CREATE TABLE lines (text)', 'CREATE TABLE "a ""b" (text)'],
+            ['CREATE TABLE copy (text)', *(f'INSERT INTO {name} VALUES (1), (2)' for name in tables)],
+            [*(f'DELETE FROM {name} WHERE rowid = 1' for name in tables), 'INSERT INTO copy SELECT * FROM lines'],
+        ]
+
+        def apply(db: sqlite3.Connection, entry: Entry) -> None:
+            for statement in steps[entry.number - 1]:
+                db.execute(statement)
+
+        db = self.open()
+        db.execute('CREATE TABLE earlier (text)')
+        self.start(Log('a b c'), db, apply=apply, last=1).join()
+        db.execute('VACUUM')
+        rowids = [db.execute(f'SELECT rowid FROM {name}').fetchone()[0] for name in [*tables, 'copy']]
+        self.assertEqual(rowids, [2, 2, 2, 2, 1])

@@ -8,6 +8,10 @@ export type Row = Readonly<Record<string, SqliteValue | bigint>>
 export const ofApplication = `name NOT GLOB 'sqlite_*'
   AND name NOT IN ('diseq_state', 'diseq_outcomes', 'diseq_requests', 'diseq_rules', 'diseq_keys')`
 
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}
+
 export const busyTimeoutMs = 5_000
 /** Another worker usually holds the lock for one commit, so the first pauses are short. */
 export const busyPauseMs = (attempt: number) => Math.min(2 ** attempt, 50)

@@ -2,6 +2,7 @@
 // python/diseq/_replica_strict.py is its counterpart.
 import { badDatabase } from './errors.ts'
 import { replaceFunctions } from './functions.ts'
+import { keepRowids } from './rowids.ts'
 import { ofApplication, type Sql } from './sql.ts'
 
 /** The flags that change what a statement does, and whose default a driver or a build of SQLite may choose. */
@@ -63,12 +64,19 @@ export class Strictness {
 
   /** Call after each message, because a later one may undo the problem. @throws ReplicaError `bad-database` */
   check(): void {
-    const schema = this.#sql.row('PRAGMA schema_version')?.schema_version
+    const isChanged = this.#schemaVersion() !== this.#checkedSchema
     const problem =
-      (schema === this.#checkedSchema ? undefined : this.#problemOfSchema()) ??
+      (isChanged ? this.#problemOfSchema() : undefined) ??
       (this.#mayConfigure ? this.#problemOfConnection() : undefined)
     if (problem !== undefined) throw badDatabase(problem)
-    this.#checkedSchema = schema
+    // The check at a start only reads, because another worker may hold the lock.
+    if (!isChanged || !this.#sql.isInTransaction) return
+    keepRowids(this.#sql)
+    this.#checkedSchema = this.#schemaVersion()
+  }
+
+  #schemaVersion(): unknown {
+    return this.#sql.row('PRAGMA schema_version')?.schema_version
   }
 
   /** Runs the rules. A savepoint ends with its transaction, so it reveals a commit that is followed by `BEGIN`. */

@@ -2,7 +2,7 @@
 import { sha256 } from '#crypto'
 import { toHex } from '../../crypto/portable/hex.ts'
 import type { SqliteDatabase, SqliteValue } from './ports.ts'
-import { ofApplication, Sql } from './sql.ts'
+import { ofApplication, quoted, Sql } from './sql.ts'
 
 const encoder = new TextEncoder()
 
@@ -63,8 +63,4 @@ function namesIn(sql: Sql, source: string, ...values: SqliteValue[]): string[] {
   return Array.from(sql.rows(`SELECT name FROM ${source} ORDER BY name`, ...values), ({ name }) =>
     String(name),
   )
-}
-
-function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
 }

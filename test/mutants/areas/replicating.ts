@@ -92,6 +92,11 @@ export default [
     killedBy: 'do not depend on where pages end',
   },
   {
+    name: 'rowids-left-to-vacuum',
+    patch: { file: 'client/sqlite/strict.ts', from: 'keepRowids(this.#sql)', to: '' },
+    killedBy: 'VACUUM renumbers no row',
+  },
+  {
     name: 'outer-read-unnoticed',
     patch: {
       file: 'client/sqlite/connections.ts',

@@ -223,6 +223,24 @@ test('the last rowid, the count of changes and a full-text table do not depend o
   assert.equal(digests.size, 1)
 })
 
+test('VACUUM renumbers no row, whenever its table was created, renamed or lost its index', async (t) => {
+  const db = open(t, 'CREATE TABLE earlier (text)')
+  const init = (db: DatabaseSync) =>
+    db.exec('CREATE TABLE "a ""b" (text); CREATE TABLE indexed (text); CREATE INDEX own ON indexed (text)')
+  const tables = ['earlier', 'renamed', '"a ""b"', 'indexed']
+  const steps = [
+    'ALTER TABLE "a ""b" RENAME TO renamed; CREATE TABLE "a ""b" (text); CREATE TABLE copy (text)',
+    tables
+      .map((name) => `INSERT INTO ${name} VALUES (1), (2); DELETE FROM ${name} WHERE rowid = 1`)
+      .join(';'),
+    'DROP INDEX own; INSERT INTO copy SELECT * FROM renamed',
+  ]
+  await run(db, { init, apply: (db, { number }) => db.exec(String(steps[number - 1])) })
+  db.exec('VACUUM')
+  const rowids = [...tables, 'copy'].map((name) => db.prepare(`SELECT rowid FROM ${name}`).get()?.rowid)
+  assert.deepEqual(rowids, [2, 2, 2, 2, 1])
+})
+
 test('a replica turns on foreign keys', async (t) => {
   const apply = (db: DatabaseSync) => db.prepare('PRAGMA foreign_keys').get()?.foreign_keys
   assert.equal(await run(open(t, 'PRAGMA foreign_keys = OFF'), { apply }), 1)
