@@ -64,6 +64,7 @@ export async function startDiseq(options: {
         await using replica = library.replicate(diseq, db, {
           namespaces: [namespace],
           apply: (_, { number }) => onMessage(number),
+          owner: (_, sender) => sender,
         })
         await replica.caughtUp()
       },

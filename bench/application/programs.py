@@ -93,7 +93,8 @@ def replicate(run: Run, count: int) -> int:
     with tempfile.TemporaryDirectory() as folder:
         db = sqlite3.connect(os.path.join(folder, 'replica.sqlite'), check_same_thread=False)
         db.execute('PRAGMA journal_mode = WAL')
-        with closing(db), diseq.replicate(run.client, db, namespaces=[run.namespace], apply=apply) as replica:
+        rules = {'namespaces': [run.namespace], 'apply': apply, 'owner': lambda _, sender: sender}
+        with closing(db), diseq.replicate(run.client, db, **rules) as replica:
             replica.caught_up()
     if len(sizes) < 5:
         raise RuntimeError(f'the replica applied fewer than {count} messages')

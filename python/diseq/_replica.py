@@ -27,7 +27,7 @@ from ._replica_core import WAKE_SECONDS, Comparison, Deadline, ReplicaCore, busy
 from ._replica_queries import Applied
 from ._replica_requests import Request, note_fate
 from ._replica_rules import Apply, Init, Owner, Program
-from ._replica_sql import BUSY_TIMEOUT_MS, missing_owner
+from ._replica_sql import BUSY_TIMEOUT_MS
 from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
@@ -455,8 +455,8 @@ def replicate(
         not commit. If it raises, the replica stops before that message.
     init: `init(db)` writes the initial state, once for each database.
     owner: `owner(db, sender)` names the member that a signing key belongs to, by the tables, or returns None. A
-        member's request keys hold across its signing keys. It may return `sender` itself. `submit` and `version` need
-        it, and a replica without it stops before the first request that changes the tables.
+        member's request keys hold across its signing keys. It may return `sender` itself. Required, unless
+        `version` is 0.
     version: the highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica
         stops before a message that raises `diseq_rules.version` above it.
     open: opens the replica's own connection to the file of `db`, with `check_same_thread=False`, for SQL functions or
@@ -476,8 +476,6 @@ def replicate(
     program = Program(apply, init, owner, first_version if version is None else version)
     application = Application(list(namespaces), program, open, first, last, first_version)
     _check(application, strict)
-    if version and not owner:
-        raise missing_owner('version')
     if isinstance(client, AsyncClient):
         asynchronous = AsyncReplica(client._closes, db, application, sender)
         asynchronous._run(client)
@@ -509,4 +507,10 @@ def _check(application: Application, strict: object) -> None:
     if type(version) is not int or version < first_version:
         raise ValueError(
             'version: expected the highest version of the rules that this program knows; 0 needs strict=True'
+        )
+    # From version 1, anybody can send a request, and only `owner` can tell whether it repeats one of another key.
+    if version > 0 and owner is None:
+        raise TypeError(
+            'every replica needs the argument owner, which names the member of a signing key; if keys never rotate, '
+            'pass owner=lambda db, sender: sender'
         )

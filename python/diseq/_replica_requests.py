@@ -15,7 +15,7 @@ from ._proofs import SIGNED_LIFE_BLOCKS
 from ._replica_earlier import EarlierRequest, earlier_requests
 from ._replica_keys import TAG, KeyedRequest, first_use_of, hash_of_key, hash_of_request
 from ._replica_queries import position_in
-from ._replica_sql import ReplicaError, missing_owner, row_of, text_of
+from ._replica_sql import ReplicaError, row_of, text_of
 from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
@@ -115,8 +115,6 @@ class Request:
         has_keys = row_of(db, 'SELECT version FROM diseq_rules')[0] > 0
         if not has_keys and is_caught_up:
             raise ReplicaError(_AT_VERSION_0, code='outdated')
-        if has_keys and not application.program.owner:
-            raise missing_owner('submit')
         # Before block `first`, a message could become final where the replica does not look.
         return '' if has_keys and position_in(db)[0] >= application.first - 1 else None
 

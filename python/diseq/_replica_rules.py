@@ -22,7 +22,7 @@ from ._replica_keys import (
     record_repeat,
     record_use,
 )
-from ._replica_sql import ReplicaError, bad_database, missing_owner, row_of, rows_of
+from ._replica_sql import ReplicaError, bad_database, rows_of
 from ._replica_strict import Strictness
 
 T = TypeVar('T')
@@ -30,12 +30,6 @@ T = TypeVar('T')
 Apply = Callable[['sqlite3.Connection', Entry], Outcome]
 Init = Callable[['sqlite3.Connection'], object]
 Owner = Callable[['sqlite3.Connection', str], str | None]
-
-_LACKS_OWNERS = (
-    'the database has applied a request without the argument owner, so it could apply that key again after a rotation; '
-    "rebuild into a new file, or start from another member's snapshot. "
-    'If no member has ever called submit, run UPDATE diseq_state SET lacks_owners = 0 instead'
-)
 
 
 class Program(NamedTuple):
@@ -62,8 +56,6 @@ class Rules:
     def running(self) -> Iterator[None]:
         """For a block that calls `init` or `outcome_of` in an open transaction. It first checks the database, as
         another process or a rollback has left it."""
-        if self._program.owner and row_of(self._db, 'SELECT 1 FROM diseq_state WHERE lacks_owners'):
-            raise bad_database(_LACKS_OWNERS)
         with self._strictness.guard():
             self._version = 0
             self.check()
@@ -96,9 +88,6 @@ class Rules:
         """Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next."""
         if not (self._version and entry.sender and (key_hash := key_hash_in(entry))):
             return self._apply(entry, entry.content)
-        # The tables move on, so a later `owner` cannot tell whose key this was.
-        if not self._program.owner:
-            row_of(self._db, 'UPDATE diseq_state SET lacks_owners = 1')
         content, request = (
             entry.content[HEADER_BYTES:],
             KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash),
@@ -107,8 +96,6 @@ class Rules:
         if not record_use(self._db, request, own):
             record_repeat(self._db, request, entry.number)
             return REPEAT_OUTCOME
-        if not self._program.owner:
-            return self._apply_without_owner(entry, content)
         outcome = self._apply(entry, content)
         # The request may have admitted its own sender.
         if request.owner is None:
@@ -120,15 +107,6 @@ class Rules:
         if owner is None or (isinstance(owner, str) and '\0' not in owner):
             return owner
         raise TypeError('owner must return a string without NUL, or None for an unknown sender')
-
-    def _apply_without_owner(self, entry: Entry, content: bytes) -> str:
-        """Only `owner` can tell whether a request repeats one of another signing key, so without it, no request may
-        write. One that the rules reject does not stop the replica, because any outsider can send that."""
-        before = self._db.total_changes, row_of(self._db, 'PRAGMA schema_version')
-        outcome = self._apply(entry, content)
-        if (self._db.total_changes, row_of(self._db, 'PRAGMA schema_version')) != before:
-            raise ReplicaError(str(missing_owner('every member, even one that only reads,')), code='outdated')
-        return outcome
 
     def _apply(self, entry: Entry, content: bytes) -> str:
         return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))

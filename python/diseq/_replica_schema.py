@@ -21,7 +21,6 @@ def later_tables(first: int, version: int) -> list[str]:
     return [
         f'ALTER TABLE diseq_state ADD first_height INTEGER NOT NULL DEFAULT {first}',
         f'ALTER TABLE diseq_state ADD first_version INTEGER NOT NULL DEFAULT {version}',
-        'ALTER TABLE diseq_state ADD lacks_owners INTEGER NOT NULL DEFAULT 0',
         'CREATE TABLE diseq_rules (version INTEGER NOT NULL) STRICT',
         f'INSERT INTO diseq_rules VALUES ({version})',
         'CREATE TABLE diseq_keys (holder NOT NULL, key BLOB NOT NULL, request BLOB NOT NULL, number INTEGER NOT NULL, '

@@ -33,13 +33,6 @@ def bad_database(why: str) -> ReplicaError:
     return ReplicaError(why, code='bad-database')
 
 
-def missing_owner(user: str) -> TypeError:
-    return TypeError(
-        f'{user} needs the argument owner, which names the member of a signing key; if keys never rotate, pass '
-        'owner=lambda db, sender: sender'
-    )
-
-
 def is_busy(error: BaseException | None) -> bool:
     """Whether another connection's lock, or an unfinished query, is in the way."""
     return str(error) == 'database is locked'

@@ -195,7 +195,7 @@ class Replicas(ReplicaCase):
             mock.patch.object(node.RequestHandlerClass, 'do_GET', respond),
             self.assertLogs('diseq'),
             diseq.Client(node.url, trust=TRUST) as client,
-            diseq.replicate(client, self.open(), namespaces=['app'], apply=append) as replica,
+            diseq.replicate(client, self.open(), namespaces=['app'], apply=append, owner=owner) as replica,
         ):
             replica.caught_up()
             for each in 'down', 'catching-up', 'no-validators':
@@ -224,14 +224,14 @@ class Replicas(ReplicaCase):
     def test_a_closed_replica_stops_reading_although_no_block_comes(self) -> None:
         node, others = FakeNode(self), set(threading.enumerate())
         with diseq.Client(node.url, trust=TRUST) as client:
-            with diseq.replicate(client, self.open(), namespaces=['app'], apply=append):
+            with diseq.replicate(client, self.open(), namespaces=['app'], apply=append, owner=owner):
                 wait_for(lambda: node.held_count)
                 (thread,) = (each for each in set(threading.enumerate()) - others if each.name == 'diseq-replica')
             thread.join(PATIENCE_SECONDS)
             self.assertFalse(thread.is_alive())
 
     def test_ends_with_a_client_that_is_closed_before_its_first_request(self) -> None:
-        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append}
+        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append, 'owner': owner}
 
         async def main() -> None:
             async with diseq.AsyncClient(node.url, trust=TRUST) as client:
@@ -366,7 +366,9 @@ class Replicas(ReplicaCase):
         log = Log('a')
 
         async def main() -> AsyncIterator[diseq.Applied]:
-            replica = diseq.replicate(log.for_asyncio(), self.open(), namespaces=['app'], init=init, apply=append)
+            replica = diseq.replicate(
+                log.for_asyncio(), self.open(), namespaces=['app'], init=init, apply=append, owner=owner
+            )
             await replica.caught_up()
             outcomes = replica.outcomes()
             with self.assertRaises(asyncio.TimeoutError):
@@ -382,7 +384,7 @@ class Replicas(ReplicaCase):
 
     def test_a_wait_ends_if_it_is_cancelled_just_as_the_replica_changes(self) -> None:
         async def main(turns: int) -> None:
-            options = {'namespaces': ['app'], 'init': init, 'apply': append}
+            options = {'namespaces': ['app'], 'init': init, 'apply': append, 'owner': owner}
             async with diseq.replicate(Log('a').for_asyncio(), self.open(':memory:'), **options) as replica:
                 await replica.caught_up()
                 joining = asyncio.create_task(replica.join())

@@ -8,7 +8,7 @@ from typing import Any
 from unittest import mock
 
 from fake_node import wait_for
-from model_log import SENDER, TABLES, VECTORS, Log, ReplicaCase, append, at, keyed, submit, versioned
+from model_log import SENDER, TABLES, VECTORS, Log, ReplicaCase, at, keyed, submit, versioned
 
 import diseq
 from diseq import Message
@@ -84,35 +84,9 @@ class Keys(ReplicaCase):
         self.assertEqual(submit(replica, 'limited', 'limited'), 2)
 
     def test_need_the_argument_owner(self) -> None:
-        self.assertRaisesRegex(TypeError, 'argument owner', submit, self.start(Log(), owner=None), 'a', 'k')
-        self.assertRaisesRegex(TypeError, 'argument owner', self.start, Log(), owner=None, version=1)
-
-    def test_stop_a_replica_without_owner_if_they_write(self) -> None:
-        def apply(db: Any, entry: diseq.Entry) -> object:
-            return 'outsider' if entry.sender == outsider.public_key else append(db, entry)
-
-        log, outsider = Log('a'), diseq.Sender()
-        log.add(*(log.sign(keyed('k', 'pay'), sender) for sender in [outsider, SENDER, diseq.Sender()]))
-        with self.assertLogs('diseq'):
-            error = self.assert_fails('outdated', self.start(log, apply=apply, owner=None).join)
-        self.assertRegex(str(error), 'message 3 .* needs the argument owner')
-        self.assertEqual(self.column(), 'a')
-
-    def test_that_a_replica_has_passed_without_owner_keep_it_from_resuming_with_one(self) -> None:
-        def apply(db: Any, entry: diseq.Entry) -> object:
-            return 'over the limit' if entry.height == 1 else append(db, entry)
-
-        def stopped(log: Log, file: str) -> Any:
-            for sender in SENDER, diseq.Sender():
-                log.add(log.sign(keyed('k', 'pay'), sender))
-            with self.assertLogs('diseq'):
-                self.assert_fails('outdated', self.start(log, self.open(file), apply=apply, owner=None).join)
-            return lambda: self.start(log, self.open(file), apply=apply, owner=lambda *_: 'acme').caught_up()
-
-        stopped(Log(''), self.file)()
-        self.assertEqual(self.column(), 'pay')
-        error = self.assert_fails('bad-database', stopped(Log(), f'{self.file}2'))
-        self.assertIn('without the argument owner', str(error))
+        for options in {}, {'strict': True, 'version': 1}:
+            self.assertRaisesRegex(TypeError, 'argument owner', self.start, Log(), owner=None, **options)
+        self.start(Log(), owner=None, strict=True).caught_up()
 
     def test_may_still_be_applied_after_a_refusal_of_their_size(self) -> None:
         log = Log()

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
-import { apply, namespaces } from '../../examples/ledger/rules.ts'
+import { apply, namespaces, owner } from '../../examples/ledger/rules.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { connect, replicate, senderOfKey } from '../../src/index.ts'
 import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
@@ -196,7 +196,7 @@ async function joinLate({ folder, diseq, start, put, get, compare, open, rowsOf 
   original.prepare('VACUUM INTO ?').run(join(folder, 'dune.sqlite'))
   using copy = open('dune')
   const { length } = rowsOf('dune', 'diseq_outcomes')
-  const pruner = replicate(diseq, copy, { namespaces, apply })
+  const pruner = replicate(diseq, copy, { namespaces, apply, owner })
   pruner.prune(new Date(Number(rowsOf('dune', 'diseq_outcomes')[2].time)))
   await pruner.close()
   assert.ok(rowsOf('dune', 'diseq_outcomes').length < length)

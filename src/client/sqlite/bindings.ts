@@ -10,39 +10,26 @@ const bindingMethods = ['run', 'get', 'all', 'iterate', 'bind', 'values']
 /** `node:sqlite` binds an array without memory as NULL. */
 const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
 
-/** What a view reports. */
-interface Observer {
-  /** Is given each text that the view compiles, and the name of any other method that is used. */
-  readonly onSql: (text: string) => void
-  /** Is given each error of a statement, which the rules may catch. */
-  readonly onError: (error: unknown) => void
-}
-
-/** A view of the connection, whose statements convert their parameters. */
+/** A view of the connection, whose statements convert their parameters.
+ *  @param onSql is given each text that the view compiles, and the name of any other method that is used. */
 export function withPortableBindings<Db extends SqliteDatabase>(
   db: Db,
-  { onSql, onError }: Observer,
+  onSql: (text: string) => void,
   writes: ReusedWrites | undefined,
 ): Db {
   /** By the driver's method. Statements share them, because rules often prepare one for each message. */
   const converters = new WeakMap<Method, Method>()
   const converterOf = (method: Method): Method => {
     function converter(this: unknown, ...values: unknown[]): unknown {
-      try {
-        return method.apply(this, values.map(parameterOf))
-      } catch (error) {
-        onError(error)
-        throw error
-      }
+      return method.apply(this, values.map(parameterOf))
     }
     // A driver that caches its statements returns them already converted.
     converters.set(method, converter).set(converter, converter)
     return converter
   }
-  const execute = converterOf((sql) => db.exec(sql as string))
   const exec = (sql: string) => {
     onSql(sql)
-    return execute(sql)
+    return db.exec(sql)
   }
   const compile = db.prepare.bind(db)
   const convert = (statement: Statement) => {

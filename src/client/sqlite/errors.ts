@@ -7,7 +7,7 @@ export type ReplicaErrorCode =
   | 'key-conflict'
   /** `apply` or `owner` threw, or broke a rule. The replica has stopped before that message. */
   | 'apply-failed'
-  /** The log needs later rules than the option `version`, or the option `owner`; or, from `submit`, the rules are still at version 0. */
+  /** The log needs later rules than the option `version`; or, from `submit`, the rules are still at version 0. */
   | 'outdated'
   /** The database or its connection is not fit for this replica. */
   | 'bad-database'
@@ -35,10 +35,4 @@ export class ReplicaError extends Error {
 
 export function badDatabase(why: string): ReplicaError {
   return new ReplicaError('bad-database', why)
-}
-
-export function missingOwner(user: string): TypeError {
-  return new TypeError(
-    `${user} needs the option owner, which names the member of a signing key; if keys never rotate, pass owner: (db, sender) => sender`,
-  )
 }

@@ -34,7 +34,6 @@ interface Settings {
   readonly namespaces: readonly string[]
   readonly from: number
   readonly to: number
-  readonly hasOwner: boolean
 }
 
 /** About 5 s. */

@@ -2,7 +2,6 @@
 import type { Connection, Entry } from '../connect/index.ts'
 import { subjectOf } from '../consumer/cursor.ts'
 import { refuseOthers } from './calls.ts'
-import { missingOwner } from './errors.ts'
 import type { Outcome } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import { Replica } from './replica.ts'
@@ -19,8 +18,7 @@ export interface ReplicateOptions<Db, Result> {
   /** Writes the initial state, once for each database. */
   readonly init?: ((db: Db) => unknown) | undefined
   /** Names the member that a signing key belongs to, by the tables, or returns nothing. A member's request keys hold
-   *  across its signing keys. It may return `sender` itself. `submit` and `version` need it, and a replica without it
-   *  stops before the first request that changes the tables. */
+   *  across its signing keys. It may return `sender` itself. Required, unless `version` is 0. */
   readonly owner?: ((db: Db, sender: string) => string | null | undefined) | undefined
   /** The highest version of the rules that this program knows: 1 by default, or 0 with `strict`. The replica stops before
    *  a message that raises `diseq_rules.version` above it. */
@@ -80,9 +78,13 @@ export function replicate<Db extends SqliteDatabase, Result = Outcome>(
     throw new RangeError(
       'version: expected the highest version of the rules that this program knows; 0 needs strict: true',
     )
-  if (version && owner === undefined) throw missingOwner('version')
   const program = { apply, init, owner, version: version ?? firstVersion, firstVersion } as Program
+  // From version 1, anybody can send a request, and only `owner` can tell whether it repeats one of another signing key.
+  if (program.version > 0 && owner === undefined)
+    throw new TypeError(
+      'every replica needs the option owner, which names the member of a signing key; if keys never rotate, pass owner: (db, sender) => sender',
+    )
   const store = new Store(db, { ...program, open, subject, from, to })
-  const settings = { namespaces: [...namespaces], from, to, hasOwner: owner !== undefined }
+  const settings = { namespaces: [...namespaces], from, to }
   return new Replica<Result>(diseq, store, settings) as ReplicaOf<Result>
 }

@@ -11,7 +11,7 @@ import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
 import { EarlierRequest } from './earlier-requests.ts'
-import { missingOwner, ReplicaError } from './errors.ts'
+import { ReplicaError } from './errors.ts'
 import { firstUseOf, hashOfKey, hashOfRequest, withHeader } from './keys.ts'
 import { positionIn } from './queries.ts'
 import { busyPauseMs, type Sql } from './sql.ts'
@@ -38,7 +38,6 @@ export interface RequestOptions extends CallLimits {
 interface Host {
   readonly namespaces: readonly string[]
   readonly from: number
-  readonly hasOwner: boolean
   readonly calls: Calls
   /** Aborts when the replica stops. */
   readonly end: AbortSignal
@@ -154,13 +153,12 @@ export class Requests {
     }
   }
 
-  /** @throws ReplicaError `outdated`, TypeError */
+  /** @throws ReplicaError `outdated` */
   #maySend(): boolean {
     this.#host.end.throwIfAborted()
     const hasKeys = Number(this.#sql.value('SELECT version FROM diseq_rules')) > 0
     // A replica that is catching up may still reach version 1.
     if (!hasKeys && this.#host.isCaughtUp()) throw new ReplicaError('outdated', atVersion0)
-    if (hasKeys && !this.#host.hasOwner) throw missingOwner('submit')
     // Before block `from`, a message could become final where the replica does not look.
     return hasKeys && positionIn(this.#sql).height >= this.#host.from - 1
   }

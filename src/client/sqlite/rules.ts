@@ -3,7 +3,7 @@
 import type { Entry } from '../connect/index.ts'
 import { consumedOf, textProperty } from '../connect/messages.ts'
 import { withAllStatementsPortable, withPortableBindings } from './bindings.ts'
-import { badDatabase, missingOwner, ReplicaError } from './errors.ts'
+import { badDatabase, ReplicaError } from './errors.ts'
 import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
@@ -22,11 +22,6 @@ export interface Program {
   readonly firstVersion: number
 }
 
-const lacksOwners =
-  'the database has applied a request without the option owner, so it could apply that key again after a rotation; ' +
-  "rebuild into a new file, or start from another member's snapshot. " +
-  'If no member has ever called submit, run UPDATE diseq_state SET lacks_owners = 0 instead'
-
 export class Rules {
   readonly #sql: Sql
   readonly #program: Program
@@ -36,7 +31,6 @@ export class Rules {
   readonly #writes = new ReusedWrites()
   /** The database's version, during `run`. */
   #version = 0
-  #hasDeniedWrite = false
   #isConverting = false
 
   /** @param isShared whether the program has the connection itself. */
@@ -48,11 +42,8 @@ export class Rules {
       this.#strictness.notice(text)
       this.#writes.notice(text)
     }
-    const onError = (error: unknown) => {
-      this.#hasDeniedWrite ||= Object(error).message === 'attempt to write a readonly database'
-    }
     // A program that has the connection can change the schema unnoticed.
-    this.#view = withPortableBindings(sql.db, { onSql, onError }, isShared ? undefined : this.#writes)
+    this.#view = withPortableBindings(sql.db, onSql, isShared ? undefined : this.#writes)
     // The rules may bypass their argument, as an ORM does. The logs of earlier applications depend on the driver's way.
     this.#convertsAll = isShared && program.firstVersion > 0
     if (this.#convertsAll) sql.db.prepare = this.#view.prepare
@@ -67,8 +58,6 @@ export class Rules {
 
   /** Checks the database as another process, or a rollback, has left it. @throws as `check` */
   requireKnown(): void {
-    if (this.#program.owner && this.#sql.row('SELECT 1 FROM diseq_state WHERE lacks_owners'))
-      throw badDatabase(lacksOwners)
     this.#version = 0
     this.check()
   }
@@ -101,8 +90,6 @@ export class Rules {
   outcomeOf(entry: Entry): string {
     const keyHash = this.#version > 0 ? keyHashIn(entry) : undefined
     if (keyHash === undefined) return this.#apply(entry, entry.content)
-    // The tables move on, so a later `owner` cannot tell whose key this was.
-    if (!this.#program.owner) this.#sql.prepared('UPDATE diseq_state SET lacks_owners = 1').run()
     const [sender, content] = [entry.sender as string, entry.content.subarray(headerBytes)]
     const request = { sender, owner: this.ownerOf(sender), keyHash }
     const own = { requestHash: hashOfRequest(entry.namespace, content), number: entry.number }
@@ -110,7 +97,6 @@ export class Rules {
       recordRepeat(this.#sql, request, entry.number)
       return repeatOutcome
     }
-    if (this.#program.owner === undefined) return this.#applyWithoutOwner(entry, content)
     const outcome = this.#apply(entry, content)
     // The request may have admitted its own sender.
     if (request.owner === null) recordUse(this.#sql, { ...request, owner: this.ownerOf(sender) }, own)
@@ -121,22 +107,6 @@ export class Rules {
     const owner = this.#withBindings(() => this.#program.owner?.(this.#view, sender)) ?? null
     if (owner === null || (typeof owner === 'string' && !owner.includes('\0'))) return owner
     throw new TypeError('owner must return a string without NUL, or nothing for an unknown sender')
-  }
-
-  /** Only `owner` can tell whether a request repeats one of another signing key, so without it, no request may write.
-   *  One that the rules reject does not stop the replica, because any outsider can send that. */
-  #applyWithoutOwner(entry: Entry, content: Uint8Array): string {
-    this.#hasDeniedWrite = false
-    this.#sql.db.exec('PRAGMA query_only = ON')
-    try {
-      const outcome = this.#apply(entry, content)
-      if (!this.#hasDeniedWrite) return outcome
-    } catch (error) {
-      if (!this.#hasDeniedWrite) throw error
-    } finally {
-      this.#sql.db.exec('PRAGMA query_only = OFF')
-    }
-    throw new ReplicaError('outdated', missingOwner('every member, even one that only reads,').message)
   }
 
   #withBindings<T>(work: () => T): T {

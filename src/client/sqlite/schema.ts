@@ -17,7 +17,6 @@ export function laterTables(from: number, version: number): string {
   return `
     ALTER TABLE diseq_state ADD first_height INTEGER NOT NULL DEFAULT ${from};
     ALTER TABLE diseq_state ADD first_version INTEGER NOT NULL DEFAULT ${version};
-    ALTER TABLE diseq_state ADD lacks_owners INTEGER NOT NULL DEFAULT 0;
     CREATE TABLE diseq_rules (version INTEGER NOT NULL) STRICT;
     INSERT INTO diseq_rules VALUES (${version});
     CREATE TABLE diseq_keys (holder NOT NULL, key BLOB NOT NULL, request BLOB NOT NULL, number INTEGER NOT NULL,

@@ -125,14 +125,9 @@ export default [
     killedBy: "a key holds across an owner's signing keys",
   },
   {
-    name: 'request-applied-without-owner',
-    patch: { file: 'client/sqlite/rules.ts', from: 'this.#program.owner === undefined', to: 'false' },
-    killedBy: 'a replica without owner stops before a request that writes',
-  },
-  {
-    name: 'key-without-owner-forgotten',
-    patch: { file: 'client/sqlite/rules.ts', from: 'SET lacks_owners = 1', to: 'SET lacks_owners = 0' },
-    killedBy: 'a replica resumes with owner only if it has passed no request without it',
+    name: 'replica-starts-without-owner',
+    patch: { file: 'client/sqlite/replicate.ts', from: 'program.version > 0 &&', to: 'false &&' },
+    killedBy: 'a replica that knows requests needs the option owner',
   },
   {
     name: 'header-read-at-version-0',

@@ -15,6 +15,8 @@ export function append(db: DatabaseSync, { text }: Entry): unknown {
   return { text, count: Number(db.prepare('SELECT count(*) AS n FROM lines').get()?.n) }
 }
 
+export const owner = (_: unknown, sender: string) => sender
+
 export function start(
   t: TestContext,
   log: ModelLog,
@@ -27,7 +29,7 @@ export function start(
     namespaces: ['app'],
     init: (db) => db.exec('CREATE TABLE lines (text TEXT)'),
     apply: append,
-    owner: (_, sender) => sender,
+    owner,
     ...options,
   })
   defer(t, () => replica.close())

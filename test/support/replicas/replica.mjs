@@ -28,7 +28,7 @@ function apply(db, { number, namespace, sender, text, content, json }) {
 
 const Database = driver ? createRequire(import.meta.url)(driver) : DatabaseSync
 const [diseq, db] = [await connect({ nodes: [node], genesisFile }), new Database(file)]
-const options = { init: (db) => db.exec(rules.schema.join(';')), apply }
+const options = { init: (db) => db.exec(rules.schema.join(';')), apply, owner: (_, sender) => sender }
 await replicate(diseq, db, { ...options, namespaces: ['app'], to: Number(changeHeight) }).join()
 const replica = replicate(diseq, db, {
   ...options,

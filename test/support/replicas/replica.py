@@ -37,7 +37,7 @@ def apply(db: sqlite3.Connection, entry: diseq.Entry) -> object:
 
 
 client, db = diseq.Client(node, trust=diseq.Trust(genesis)), sqlite3.connect(file)
-options = {'init': init, 'apply': apply}
+options = {'init': init, 'apply': apply, 'owner': lambda _, sender: sender}
 diseq.replicate(client, db, **options, namespaces=['app'], last=int(change_height)).join()
 with diseq.replicate(client, db, **options, namespaces=['app/*', 'app'], first=int(change_height) + 1) as replica:
     replica.caught_up()

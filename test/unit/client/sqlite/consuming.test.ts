@@ -37,6 +37,7 @@ async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':
     namespaces: ['log'],
     init: (db) => db.exec('CREATE TABLE lines (text TEXT)'),
     apply: (db, { id }) => Number(db.prepare('INSERT INTO lines VALUES (?)').run(id).lastInsertRowid),
+    owner: (_, sender) => sender,
     ...options,
   })
   defer(t, () => replica.close())

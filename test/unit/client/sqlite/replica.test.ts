@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
 import type { Entry } from '../../../../src/client/connect/index.ts'
 import { type Digest, digestTables, replicate } from '../../../../src/client/sqlite/index.ts'
-import { aFile, append, logOf, silence, start } from '../../../support/replicas/model-replica.ts'
+import { aFile, append, logOf, owner, silence, start } from '../../../support/replicas/model-replica.ts'
 import { waitFor } from '../../../support/wait.ts'
 import tables from '../../../vectors/replica-tables.json' with { type: 'json' }
 
@@ -43,7 +43,12 @@ test('a replica gives its connection a journal that can roll back', async (t) =>
     using db = new DatabaseSync(file, { defensive: false } as object)
     db.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE lines (text TEXT) STRICT`)
     db.exec("INSERT INTO lines VALUES ('kept')")
-    await using replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply, open: () => db })
+    await using replica = replicate(logOf('a').connect(), db, {
+      namespaces: ['app'],
+      apply,
+      owner,
+      open: () => db,
+    })
     await replica.caughtUp()
     const found = db.prepare('SELECT * FROM lines, pragma_journal_mode').get()
     assert.deepEqual({ ...found }, { text: 'kept', journal_mode: expected })
@@ -65,7 +70,7 @@ test('a database is refused for other namespaces, and a connection with an open 
   const [first, second] = [start(t, log, file), start(t, log, file, { namespaces: ['*'] })]
   await assert.rejects(second.replica.join(), { code: 'bad-database', message: /other namespaces/ })
   first.db.exec('BEGIN')
-  assert.throws(() => replicate(log.connect(), first.db, { namespaces: ['app'], apply: append }), {
+  assert.throws(() => replicate(log.connect(), first.db, { namespaces: ['app'], apply: append, owner }), {
     code: 'bad-database',
     message: /open transaction/,
   })
@@ -114,7 +119,7 @@ test('the error says so if apply has ended the transaction before it threw', asy
 test('a connection that returns rows as arrays is refused before it is changed', () => {
   using db = new DatabaseSync(':memory:', { returnArrays: true } as object)
   assert.throws(
-    () => replicate(logOf().connect(), db, { namespaces: ['app'], apply: append }),
+    () => replicate(logOf().connect(), db, { namespaces: ['app'], apply: append, owner }),
     /returnArrays/,
   )
   assert.equal(db.prepare('SELECT * FROM sqlite_master').get(), undefined)
@@ -322,7 +327,7 @@ test("rules that use the program's connection are refused, unless open returns i
     const statement = db.prepare(sql)
     const rule = () => void statement.all()
     const run = (options: object) =>
-      replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: rule, ...options })
+      replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: rule, owner, ...options })
     const refusal = { code: 'bad-database', message: /use their argument db/ }
     assert.throws(() => run({ init: rule }), refusal)
     await assert.rejects(run({}).caughtUp(), refusal)
@@ -358,7 +363,7 @@ test('a connection with its own functions or integer type needs the option open'
 test('a replica leaves an empty WAL after each page, and none once every connection is closed', async (t) => {
   const file = aFile(t)
   const db = new DatabaseSync(file)
-  const replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => 1 })
+  const replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => 1, owner })
   await replica.caughtUp()
   assert.equal(statSync(`${file}-wal`).size, 0)
   await replica.close()

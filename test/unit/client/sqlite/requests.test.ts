@@ -159,58 +159,15 @@ test('a request is signed again when the replica passes its last block, unless i
   assert.deepEqual(await submit('limited', 'limited'), { text: 'limited', count: 2 })
 })
 
-test('submit and version need the option owner, which must return a name', async (t) => {
+test('a replica that knows requests needs the option owner, which must return a name', async (t) => {
   silence(t)
   const log = logOf()
-  await assert.rejects(
-    start(t, log, ':memory:', { owner: undefined }).submit('a', 'k'),
-    /needs the option owner/,
-  )
-  assert.throws(() => start(t, log, ':memory:', { owner: undefined, version: 1 }), /needs the option owner/)
-  assert.deepEqual(log.sent, [])
+  for (const options of [{}, { strict: true, version: 1 }])
+    assert.throws(() => start(t, log, ':memory:', { ...options, owner: undefined }), /needs the option owner/)
+  start(t, logOf(), ':memory:', { strict: true, owner: undefined })
   log.add(await log.connect().sign(keyed('k', 'a')))
   const { replica } = start(t, log, ':memory:', { owner: () => 7 as never })
   await assert.rejects(replica.join(), { code: 'apply-failed', message: /owner must return a string/ })
-})
-
-test('a replica without owner stops before a request that writes, even if its rules catch errors', async (t) => {
-  silence(t)
-  const log = logOf('a')
-  for (const sender of 'cab') log.add(await log.connect(sender).sign(keyed('k', 'pay')))
-  const forMembers = (db: DatabaseSync, entry: Entry) =>
-    entry.sender?.[0] === 'c' ? 'outsider' : append(db, entry)
-  const catching = (db: DatabaseSync, entry: Entry) => {
-    try {
-      return forMembers(db, entry)
-    } catch {
-      return 'taken'
-    }
-  }
-  for (const apply of [forMembers, catching]) {
-    const { replica, lines } = start(t, log, aFile(t), { apply, owner: undefined })
-    await assert.rejects(replica.join(), { code: 'outdated', message: /message 3 .* needs the option owner/ })
-    assert.deepEqual([lines(), replica.status.number], ['a', 2])
-  }
-})
-
-test('a replica resumes with owner only if it has passed no request without it, because that key lacks its owner', async (t) => {
-  silence(t)
-  const apply = (db: DatabaseSync, entry: Entry) =>
-    entry.height === 1 ? 'over the limit' : append(db, entry)
-  for (const wasRejected of [false, true]) {
-    const [log, file] = [wasRejected ? logOf() : logOf(''), aFile(t)]
-    for (const sender of 'ab') log.add(await log.connect(sender).sign(keyed('k', 'pay')))
-    await assert.rejects(start(t, log, file, { apply, owner: undefined }).replica.join(), {
-      code: 'outdated',
-    })
-    const resume = () => start(t, log, file, { apply, owner })
-    if (wasRejected) assert.throws(resume, { code: 'bad-database', message: /without the option owner/ })
-    else {
-      const { atTip, lines } = resume()
-      await atTip()
-      assert.equal(lines(), 'pay')
-    }
-  }
 })
 
 /** A message that is a number sets the version. */

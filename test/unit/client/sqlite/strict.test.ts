@@ -10,6 +10,8 @@ import { defer, tempDir } from '../../../support/scope.ts'
 import json from '../../../vectors/message-json.json' with { type: 'json' }
 import tables from '../../../vectors/replica-tables.json' with { type: 'json' }
 
+const owner = (_: unknown, sender: string) => sender
+
 function open(t: TestContext, script = '', file = ':memory:'): DatabaseSync {
   const db = new DatabaseSync(file)
   defer(t, () => db.close())
@@ -24,6 +26,7 @@ async function run(db: DatabaseSync, options: Partial<ReplicateOptions<DatabaseS
   await using replica = replicate(log.connect(), db, {
     namespaces: ['app*'],
     apply: () => null,
+    owner,
     ...options,
   })
   await replica.caughtUp()
@@ -214,7 +217,12 @@ test('the last rowid, the count of changes and a full-text table do not depend o
     for (const text of ['red kettle', 'blue cup', 'green jug']) {
       log.add(text)
       if (!isRestarted && log.blocks.length < 3) continue
-      await using replica = replicate(log.connect(), open(t, '', file), { namespaces: ['app'], init, apply })
+      await using replica = replicate(log.connect(), open(t, '', file), {
+        namespaces: ['app'],
+        init,
+        apply,
+        owner,
+      })
       await replica.caughtUp()
       if (log.blocks.length === 3) digests.add(JSON.stringify(replica.digest()))
     }
@@ -265,7 +273,7 @@ test('lower and upper fail in a build of SQLite that changes the case of non-ASC
 
 test('a changed first block is refused, even before any block is applied', async (t) => {
   const [db, refusal] = [open(t), { code: 'bad-database', message: /^from is 2, .* from block 1/ }]
-  await replicate(new ModelLog().connect(), db, { namespaces: ['app*'], apply: () => null }).close()
+  await replicate(new ModelLog().connect(), db, { namespaces: ['app*'], apply: () => null, owner }).close()
   await assert.rejects(run(db, { from: 2, namespaces: ['*'] }), refusal)
   await run(db)
   await assert.rejects(run(db, { from: 2 }), refusal)
