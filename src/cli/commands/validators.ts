@@ -1,16 +1,12 @@
 // `diseq validators`: lists and changes the validator set. Each operator signs a change request on their own machine.
 // Requests and signatures travel on the chain, under an id, or as files.
-import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
-import { readSentFile } from '../../home/sent-json.ts'
-import { checkValidatorRecord } from '../../home/validator-record.ts'
 import { refusalOf } from '../../membership/current-set.ts'
 import { incomingOf } from '../../membership/difference.ts'
 import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
 import type { ParameterSetting } from '../../membership/parameters.ts'
 import { proposeChange, type PowerChange } from '../../membership/propose.ts'
-import type { Validator } from '../../types/index.ts'
 import {
   type CommonOptions,
   type Context,
@@ -27,6 +23,7 @@ import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import { unreadyHint } from '../unready-notes.ts'
 import { approveChange, type SignOptions } from './validators/approve.ts'
+import { powerMax, readIncoming, requireChosenPowers } from './validators/incoming-records.ts'
 import { type ListOptions, listRequests } from './validators/list-requests.ts'
 import {
   publishFiles,
@@ -60,7 +57,6 @@ interface SubmitOptions extends NodeOptions {
 }
 
 const dayMs = 86_400_000
-const u32Max = 0xffff_ffff
 
 export function addValidatorsCommand(program: Command, context: Context): void {
   const validators = program.command('validators').description('list or change the validator set')
@@ -214,11 +210,13 @@ async function propose(options: ProposeOptions, { terminal }: Context) {
   if (add.length + remove.length + power.length + parameters.length === 0)
     throw new UsageError('one of --add, --remove, --power or --set is required')
   const home = options.publish && signingHome(options, terminal)
-  const added = add.map(readIncoming)
+  const records = add.map(readIncoming)
+  const added = records.map(({ validator }) => validator)
   const own = await retryWhileLagging(node, terminal, () => askOwnNode(node))
   const powers = [...remove.map((who) => ({ who, power: 0 })), ...power]
   const until = chainContextOf(own).time + days * dayMs
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
+  requireChosenPowers(records, own.set.validators, request.validators)
   const file = requestFileOf(own.genesis.hash, request)
   if (home !== undefined) {
     requirePossible('the request', file, own)
@@ -254,17 +252,9 @@ async function signFile(path: string, options: SignOptions, terminal: Context['t
   terminal.print(signatureToJson(await approveChange(file, own, options, terminal)))
 }
 
-/** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */
-function readIncoming(given: string): Validator {
-  const [, path = given, power = '1'] = existsSync(given) ? [] : (/^(.*)=(\d+)$/s.exec(given) ?? [])
-  if (Number(power) < 1 || Number(power) > u32Max)
-    throw new UsageError(`--add ${given}: expected a voting power from 1 to ${u32Max}`)
-  return { ...checkValidatorRecord(readSentFile(path, 'validator-record'), path), power: Number(power) }
-}
-
 function addPower(text: string, before: readonly PowerChange[] | undefined): readonly PowerChange[] {
   const [, who = '', power = ''] = /^(.+)=\s*(\d+)\s*$/s.exec(text) ?? []
-  if (who === '' || Number(power) > u32Max)
+  if (who === '' || Number(power) > powerMax)
     throw new InvalidArgumentError('Expected a validator and its voting power, such as anna=2.')
   return [...(before ?? []), { who, power: Number(power) }]
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { readIncoming, requireChosenPowers } from '../../../src/cli/commands/validators/incoming-records.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
 import { writeKeys } from '../../../src/home/keys.ts'
@@ -69,7 +70,7 @@ describe('a request', () => {
       'validators',
       'propose',
       '--add',
-      record(4),
+      `${record(4)}=1`,
       '--remove',
       'person 0',
     ])
@@ -259,6 +260,7 @@ test('wrong calls say what to do', async () => {
     [['propose', '--set', 'protocol=5'], /this release supports only up to protocol 4/],
     [['propose', '--set', 'eraBlocks=8191'], /allowed range is 8192 to 2147483647/],
     [['propose', '--add', record(4)], /already a validator/],
+    [['propose', '--add', record(5)], /the record has voting power 3, .* "--add \S+person5.json=3"/],
     [['propose', '--add', `${record(4)}=0`], /a voting power from 1/],
     [['propose', '--add', join(scratch, 'none.json')], /no such file/],
     [['sign', record(4), '--home', homes[1] ?? ''], /a validator record; expected a change request/],
@@ -267,6 +269,16 @@ test('wrong calls say what to do', async () => {
     assert.match(err, line)
     assert.notEqual(code, 0)
   }
+})
+
+test('a rotation needs a chosen power, unless the old keys have power 1', () => {
+  const [old, next] = [aValidator(0), { ...aValidator(5), name: aValidator(0).name }]
+  const path = saved('next.json', JSON.stringify(validatorRecordOf(keysOf(5), { name: next.name, power: 1 })))
+  const rotate = (power: number, given: string) => () =>
+    requireChosenPowers([readIncoming(given)], [{ ...old, power }], [{ ...old, power: 0 }, next])
+  assert.throws(rotate(2, path), /the keys that it replaces have voting power 2, .*next.json=2"/)
+  assert.doesNotThrow(rotate(2, `${path}=1`))
+  assert.doesNotThrow(rotate(1, path))
 })
 
 test('eras need newer rules, and these need everybody, or a word about who may stop', async () => {
