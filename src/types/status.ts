@@ -100,7 +100,7 @@ export interface NodeStatus {
   /** Whether the node connects only to validators and listed peers. */
   readonly permissioned: boolean
   readonly guards?: GuardsReply | undefined
-  /** Whether the node says that it has `attest: on`. */
+  /** Whether the node says that it signs attester lists, with `attest: on` or `blocks`. */
   readonly attests?: boolean | undefined
   /** Whether the node skips blocks when it is far behind. */
   readonly usesStateSync?: boolean
@@ -153,7 +153,7 @@ export interface PeerReply {
   readonly finalHeight: number | null
   /** What the peer announces. Absent until it has. */
   readonly guards?: GuardsReply | undefined
-  /** Whether the node says that it has `attest: on`. */
+  /** Whether the node says that it signs attester lists, with `attest: on` or `blocks`. */
   readonly attests?: boolean | undefined
 }
 

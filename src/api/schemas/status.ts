@@ -95,7 +95,7 @@ const guards = objectOf<views.GuardsView>(
 
 const attests = {
   type: 'boolean',
-  description: 'Whether the node says that it has `attest: on`.',
+  description: 'Whether the node says that it signs attester lists, with `attest: on` or `blocks`.',
 } as const
 
 export const peer = objectOf<views.PeerView>(
