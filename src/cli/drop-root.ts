@@ -84,17 +84,14 @@ export async function dropRootFor(command: Command): Promise<void> {
   if (worksOnHome(command) || outputs.some((path) => canExchange(path, owner))) await dropRoot()
 }
 
-/** Call before writing in a directory that root has named. Becomes the home's owner if that user can interfere there. */
+/** Call before writing in a directory that root has named. Becomes the home's owner if that user can interfere there.
+ *  @throws HomeError if a third user could redirect it. */
 export async function prepareOutput(directory: string): Promise<void> {
-  if (pending === undefined) return
-  claimDirectory(directory, pending.owner)
-  if (canInterfere(directory, pending.owner)) await dropRoot()
-  else pending.chosen.push(directory)
-}
-
-/** Like `prepareOutput`, for a directory in which a command also deletes. @throws HomeError if a third user could redirect it. */
-export async function prepareBackup(directory: string): Promise<void> {
-  await prepareOutput(directory)
+  if (pending !== undefined) {
+    claimDirectory(directory, pending.owner)
+    if (canInterfere(directory, pending.owner)) await dropRoot()
+    else pending.chosen.push(directory)
+  }
   if (process.geteuid?.() !== 0) return
   claimDirectory(directory)
   requireRootsPath(directory, { remedy: "choose a directory of root's or of the home's owner" })

@@ -5,7 +5,7 @@ import { checkpointIn } from '../../home/checkpoint.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
-import { prepareBackup } from '../drop-root.ts'
+import { prepareOutput } from '../drop-root.ts'
 import { UsageError } from '../errors.ts'
 import { formatBytes, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
@@ -41,7 +41,7 @@ async function run(directory: string, options: Options, { terminal }: Context): 
   const { home, keys: hasKeys } = options
   refuseAddress(directory)
   requireHome(home)
-  await prepareBackup(directory)
+  await prepareOutput(directory)
   const { time, database } = await backUp({
     home,
     directory,

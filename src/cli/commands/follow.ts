@@ -1,5 +1,4 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
-import { dirname } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import {
   Client,
@@ -11,7 +10,6 @@ import {
 } from '../../client/index.ts'
 import { ForkError } from '../../client/consumer/index.ts'
 import { requireBefore } from '../../client/consumer/until.ts'
-import { replaceFileSync } from '../../storage/whole-file.ts'
 import { plainHex } from '../../home/text.ts'
 import {
   addNode,
@@ -24,7 +22,6 @@ import {
   noteIdleOptions,
   timeOrDateOption,
 } from '../command.ts'
-import { prepareOutput } from '../drop-root.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatText, formatTime } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -35,6 +32,7 @@ import type { Terminal } from '../terminal.ts'
 import { genesisOption, type TrustRoots, trustRootsOf } from '../trust-roots.ts'
 import { firstBlockAtTime, requirePeriod, untilOption } from '../periods.ts'
 import { reportUnready } from '../unready-notes.ts'
+import { saveEvidence } from './follow/fork-evidence.ts'
 import { followLight, type LightFollowOptions } from './follow/light-follow.ts'
 import { rawFormatOf } from './follow/raw-format.ts'
 import {
@@ -169,11 +167,8 @@ async function follow(options: Options, context: Context): Promise<void> {
       : printMessages(bounded, roots, reader))
   } catch (error) {
     if (error instanceof ForkError) {
-      await prepareOutput(dirname(options.evidence))
-      replaceFileSync(options.evidence, `${JSON.stringify(error.evidence)}\n`)
-      throw new Failure(
-        `${error.message}: ${options.evidence} (inspect it with "diseq verify"); stopped following`,
-      )
+      const path = await saveEvidence(options.evidence, error.evidence)
+      throw new Failure(`${error.message}: ${path} (inspect it with "diseq verify"); stopped following`)
     }
     if (isPruned(Object(error)) && (options.from ?? options.since ?? options.cursor) === undefined)
       terminal.note('To do without the pruned blocks, pass "--from oldest".')

@@ -616,6 +616,7 @@ test("root refuses its own home or backup in another user's directory", { skip }
     ['keys', '--home', join(ofRoot, 'link')],
     ['restore', copy, '--home', join(folder, 'new')],
     ['backup', copy, '--home', home],
+    ['debug', 'dump', '--output', join(other, 'dump'), '--home', home],
   ]
   lchownSync(other, uid + 1, uid + 1)
   for (const args of commands) await refuses(/the user 901 owns \S+other, and could redirect root/, ...args)

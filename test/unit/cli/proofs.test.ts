@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, chownSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
@@ -8,7 +8,7 @@ import { dataKey } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { chainOf, idsOf, provenChain, there } from '../../support/proven-chain.ts'
-import { tempDir } from '../../support/scope.ts'
+import { defer, tempDir } from '../../support/scope.ts'
 
 const scratch = tempDir()
 
@@ -224,6 +224,21 @@ test('a fork ends it with the evidence, which can be verified', async () => {
   assert.match(err, /two blocks are final at height 3/)
   const verdict = await run(['verify', '--genesis', genesis, evidence])
   assert.match(verdict.out, /^signed both +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\)$/m)
+})
+
+test("root keeps the evidence of a fork out of another user's directory", {
+  skip: process.geteuid?.() !== 0 && 'needs root',
+}, async (t) => {
+  const [other, target] = [tempDir(t), join(scratch, 'of-root')]
+  symlinkSync(target, join(other, 'fork.json'))
+  chownSync(other, 901, 901)
+  chmodSync(other, 0o755)
+  const args = ['follow', '--light', '--genesis', genesis, '--evidence', join(other, 'fork.json')]
+  const { err } = await run([...args, ...nodes.flatMap((node) => ['--node', node])])
+  const saved = there(/: (\/.*diseq-fork-\w+\/fork\.json) \(inspect/.exec(err)?.[1])
+  defer(t, () => rmSync(dirname(saved), { recursive: true }))
+  assert.equal(existsSync(target), false)
+  assert.equal((await run(['verify', '--genesis', genesis, saved])).code, 0)
 })
 
 test('a node that is down is named once, however often it is asked', async () => {
