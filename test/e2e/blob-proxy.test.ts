@@ -18,9 +18,11 @@ import {
   FrameSocket,
   requestOf,
 } from '../support/blob-client.ts'
+import { commandFile } from '../support/command.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { diseq } from '../support/operators.ts'
-import { defer } from '../support/scope.ts'
+import { defer, tempDir } from '../support/scope.ts'
+import { childEnvironment, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
 const rollup = blobNamespace('rollup')
@@ -342,6 +344,36 @@ test('a retry after a timeout is the same message at another node', async (t) =>
   const [, retry, later] = second.chain.submissions.map(({ messages }) => messages)
   assert.deepEqual(retry, first.chain.submissions[1]?.messages)
   assert.notDeepEqual(later, retry)
+})
+
+test('a retry after a crash of the proxy is the same message, and a later equal call a new one', async (t) => {
+  const { chain, url } = await aNode(t)
+  const address = `127.0.0.1:${await freePorts(1)}`
+  const args = ['blob-proxy', '--listen', address, '--upstream', url]
+  const env = { ...childEnvironment, XDG_STATE_HOME: tempDir(t) }
+  const start = async () => {
+    const proxy = spawn(t, process.execPath, [commandFile, ...args], { env })
+    await proxy.waitForOutput(/^Running/m)
+    return proxy
+  }
+  const submit = () => new BlobClient(`http://${address}`).call('blob.Submit', [blobOf(rollup, 'a')], null)
+  const [crashing, accepted] = [await start(), chain.nextSubmission()]
+  const inDoubt = assert.rejects(submit())
+  await accepted
+  await crashing.stop('SIGKILL')
+  await inDoubt
+  for (const height of [1, 2]) {
+    const proxy = await start()
+    void chain.nextSubmission().then(() => chain.finalise())
+    assert.equal(await submit(), height)
+    await proxy.stop()
+  }
+  const [first, retry, later] = chain.submissions.map(({ messages }) => messages)
+  assert.deepEqual(retry, first)
+  assert.notDeepEqual(later, first)
+
+  const { err } = await diseq(args, { env: { XDG_STATE_HOME: commandFile } })
+  assert.match(err, /cannot store its open calls .*; set XDG_STATE_HOME/)
 })
 
 test('a false head ends when its node corrects it, or has been down for a while', async (t) => {

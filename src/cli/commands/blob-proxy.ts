@@ -1,14 +1,20 @@
 // `diseq blob-proxy`: serves the blob API to a rollup, with failover between several nodes.
+import { accessSync, constants } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { tokenPrefix } from '../../accounts/index.ts'
 import { BlobServer, blobRequestBytes, ProxyMethods, Upstreams } from '../../blob-api/index.ts'
 import { formatHostPort, type HostPort, type NodeConfig } from '../../home/config.ts'
 import { plainValue } from '../../home/text.ts'
+import { BlobCallFile } from '../../node/blob-call-file.ts'
 import { createLogger } from '../../node/log.ts'
+import { makeFolderSync } from '../../storage/whole-file.ts'
+import { errorMessage } from '../../util/errors.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { listenAddress } from '../config-flags.ts'
 import { authorizationOf, takeCredentials } from '../credentials.ts'
-import { UsageError } from '../errors.ts'
+import { Failure, UsageError } from '../errors.ts'
 
 interface Options extends CommonOptions {
   readonly upstream: readonly string[]
@@ -40,7 +46,10 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
   if (conflict !== undefined)
     throw new UsageError(`--upstream: ${conflict.join(' and ')} belong to different chains`)
   const credentials = () => upstream.flatMap((url) => authorizationOf(url) ?? [])
-  const server = new BlobServer(new ProxyMethods(upstreams, log, credentials), {
+  // With a port of the system's choice, no retry can reach a later process.
+  const calls =
+    listen.port === 0 ? undefined : await BlobCallFile.open(callsPathOf(listen, terminal.env), log)
+  const server = new BlobServer(new ProxyMethods(upstreams, log, credentials, calls), {
     maxBodyBytes: blobRequestBytes,
     maxConnections,
     corsOrigins: [],
@@ -58,9 +67,25 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
     )
     log.info({ signal: await signal }, 'stopping')
     await server.close()
+    await calls?.flush()
   } finally {
     upstreams.stop()
     terminal.endSoon?.()
+  }
+}
+
+/** The file of the open `blob.Submit` calls. It is named by the address, at which only one proxy can listen.
+ *  @throws Failure */
+function callsPathOf({ host, port }: HostPort, env: Context['terminal']['env']): string {
+  try {
+    const directory = join(env.XDG_STATE_HOME || join(homedir(), '.local/state'), 'diseq')
+    makeFolderSync(directory, 0o700)
+    accessSync(directory, constants.W_OK)
+    return join(directory, `blob-calls-${encodeURIComponent(host)}-${port}`)
+  } catch (error) {
+    throw new Failure(
+      `the proxy cannot store its open calls (${errorMessage(error)}); set XDG_STATE_HOME to a writable directory that outlasts a restart`,
+    )
   }
 }
 

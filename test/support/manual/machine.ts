@@ -257,6 +257,7 @@ export class Machine {
         // Homes of a local network have ports of their own, which commands have to find.
         ...(commands.includes('--home .diseq/') || this.#launcher !== undefined ? {} : addresses),
         MANUAL_PORT: String(this.#basePort),
+        XDG_STATE_HOME: `${this.#tools}/state`,
       },
     })
     // Whoever follows the manual has compared the keys, and says so.
