@@ -56,7 +56,8 @@
 #closed: off
 
 # Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).
-# On by default while its accounts restrict reading. (DISEQ_PERMISSIONED)
+# On by default while its accounts restrict reading, and at a follower of a permissioned host.
+# (DISEQ_PERMISSIONED)
 #permissioned: off
 
 # Whether the node refuses to start without its accounts file (docs/run/accounts.md). On by default once it

@@ -37,6 +37,12 @@ export function permissioningOf({
   return config.permissioned === 'on' ? 'on' : (chosen.permissioned ?? 'by-accounts')
 }
 
+/** Whether the node is permissioned while its host is. Each of these options, if off, opens a node on purpose. */
+export function mayInheritPermissioning(settings: Parameters<typeof permissioningOf>[0]): boolean {
+  const { closed, keepGuards } = settings.chosen
+  return permissioningOf(settings) === 'by-accounts' && closed !== 'off' && keepGuards !== 'off'
+}
+
 /** The guards that a node is without and would adopt, because its operator has not turned them off. */
 export function lackingGuards(
   { config, chosen, kept }: GuardSources & { readonly config: NodeConfig },

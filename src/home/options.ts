@@ -97,7 +97,7 @@ const options = {
   }),
   permissioned: option(oneOf(['off', 'on']), 'off', peers, {
     description:
-      'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md). On by default while its accounts restrict reading.',
+      'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md). On by default while its accounts restrict reading, and at a follower of a permissioned host.',
   }),
   requireAccounts: option(oneOf(['off', 'on']), 'off', peers, {
     description:

@@ -152,6 +152,9 @@ export interface PeerPolicy {
   readonly isPermissioned?: boolean
   /** The node is also permissioned while its accounts restrict reading, because a peer receives every block. */
   readonly isPermissionedByAccounts?: boolean
+  /** Keeps across a restart whether the node is permissioned because its host is (protocol C14). Undefined if its operator has
+   *  decided. */
+  readonly inheritance?: { readonly saved: boolean; save(isInherited: boolean): void } | undefined
   /** Announced to peers: see `Guards`. A closed node exchanges no messages with unconfirmed validators (protocol C7). */
   readonly isClosed?: boolean
   /** Peer ids, each of which may be followed by `@` and its owner. */

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { networkInterfaces } from 'node:os'
 import { describe, type TestContext, test } from 'node:test'
+import { Accounts } from '../../src/accounts/index.ts'
 import { peerIdOf } from '../../src/codec/index.ts'
 import { createSigner, publicKeyOf } from '../../src/crypto/native/index.ts'
 import { loadConfig } from '../../src/home/config.ts'
 import { ValidatorSets } from '../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../src/types/index.ts'
+import { closed } from '../support/accounts.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
@@ -66,6 +68,23 @@ describe('peer selection', { concurrency: true }, () => {
     )
     assert.deepEqual(open, [idOf(2)], 'the follower is not permissioned')
     assert.equal(anna.handler.lines.filter((line) => line.includes('refused a peer')).length, 1)
+  })
+
+  test('followers become permissioned when their host does, and keep a host whose address has no id', async (t) => {
+    const accounts = new Accounts()
+    const inheritance = { saved: false, save: () => undefined }
+    const anna = await start(t, 0, { accounts, isPermissionedByAccounts: true, allowlist: [idOf(2)] })
+    const relay = await start(t, 2, { inheritance, bootstrap: addressesOf(anna), allowlist: [idOf(3)] })
+    const bare = addressesOf(relay).map((address) => address.replace(/\/p2p\/.*/, ''))
+    const follower = await start(t, 3, { inheritance, bootstrap: bare, hasPex: false })
+    const outsider = await start(t, 4, { bootstrap: addressesOf(follower), hasPex: false })
+    await untilPeers(follower, [2, 4])
+    accounts.replace(closed)
+    await untilLogged(outsider, `ask its operator to put ${idOf(4)} on the allowlist`)
+    await untilPeers(follower, [2])
+    await follower.network.stop()
+    const restarted = await start(t, 3, { inheritance: { ...inheritance, saved: true }, bootstrap: bare })
+    await untilGossipReaches(restarted, anna)
   })
 
   test('a permissioned node dials a peer only while the validator set names it', async (t) => {

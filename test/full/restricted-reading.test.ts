@@ -1,12 +1,15 @@
 // A restriction of reading holds without a second setting, and a command fails unless the node applies it.
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { peerIdOfHome } from '../../src/home/keys.ts'
+import { storedAccess } from '../../src/node/accounts/stored-access.ts'
 import { refuses, succeeds } from '../support/backups.ts'
 import { waitForReady } from '../support/cluster.ts'
 import { TestNetwork } from '../support/processes.ts'
+import { tempDir } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
 
 test('on a node with default settings', async (t) => {
@@ -14,6 +17,7 @@ test('on a node with default settings', async (t) => {
   const host = network.node(0)
   const paths = homePaths(host.home)
   const follower = await network.addFollower(host)
+  const outsider = await network.addFollower(follower)
   const argsOf = (line: string) => [...line.split(' '), '--home', host.home]
   const peerCount = async () => JSON.parse((await follower.get('/v1/peers')).text).peers.length
 
@@ -27,7 +31,25 @@ test('on a node with default settings', async (t) => {
     await follower.stop()
     await follower.start()
     await waitForReady(follower.url)
+  })
+
+  await t.test('that follower serves its own machine, but no outsider, even without its host', async (t) => {
+    assert.equal((await follower.get('/v1/blocks?from=1')).status, 200)
     await follower.stop()
+    await host.stop()
+    t.after(() => host.start().then(() => waitForReady(host.url)))
+    const [backup, copy] = [join(tempDir(t), 'backup'), join(tempDir(t), 'copy')]
+    await succeeds('backup', backup, '--no-keys', '--home', follower.home)
+    await succeeds('restore', backup, '--home', copy)
+    assert.deepEqual((await storedAccess(copy)).anonymousPeers, { reads: [], writes: [] })
+    await Promise.all([follower.start(), outsider.start()])
+    await waitFor('the outsider is refused', async () =>
+      (await follower.get('/v1/operator')).text.includes(`"refused":[{"peerId":"${peerIdOfHome(outsider.home)}"`),
+    )
+    await follower.stop()
+    await follower.start('--permissioned', 'off')
+    await waitFor('the outsider is admitted', async () => (await peerCount()) === 1)
+    await Promise.all([follower.stop(), outsider.stop()])
   })
 
   await t.test('while the node stalls, a new token is undone, and a revocation stays written', async (t) => {

@@ -103,6 +103,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
       ...chain,
       ...secrets,
       isUpgraded: !isFromEarlierRelease(home),
+      ...(exists(homePaths(home).hostPermissioned) && { isHostPermissioned: true }),
       files,
     }
   })

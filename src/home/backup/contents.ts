@@ -57,6 +57,8 @@ export interface Contents {
   readonly denials?: string
   /** Whether its settings need no upgrade step. Release 0.9.0 and earlier do not say. */
   readonly isUpgraded?: boolean
+  /** Whether the node was permissioned because its host was. As a file, it would make 0.9.0 refuse the backup. */
+  readonly isHostPermissioned?: true
   /** SHA-256 by name. */
   readonly files: Readonly<Record<string, string>>
 }

@@ -124,6 +124,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     await updateContacts(restoring)
     if (contents.database !== undefined) await restoreBlockAges(restoring)
     if (!needsUpgrade) markUpgraded(home)
+    if (contents.isHostPermissioned) replaceFileSync(homePaths(home).hostPermissioned, '')
     if (!isUpdate) holdAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)

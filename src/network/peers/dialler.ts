@@ -23,7 +23,7 @@ export interface DiallerOptions {
   readonly peerScores: PeerScores
   readonly counters: Counters
   readonly self: PeerId
-  readonly access: Pick<PeerAccess, 'allows' | 'listed' | 'isDenied' | 'isSearching' | 'found'>
+  readonly access: Pick<PeerAccess, 'allows' | 'listed' | 'isDenied' | 'isSearching' | 'found' | 'hosts'>
   /** Addresses of bootstrap peers and persistent peers. */
   readonly bootstrap: readonly string[]
   /** Whether peer exchange is on. If not, only the addresses above are used. */
@@ -130,6 +130,8 @@ export class Dialler {
   /** Call after the handshake of every dial. Returns false if the connection would only duplicate an open one. */
   answered(peer: PeerId, dialled: string): boolean {
     const { address = '', peer: expected } = parseAddress(dialled) ?? {}
+    for (const [text, host] of this.#configured)
+      if (host.peer === undefined && host.address === address) this.#options.access.hosts.set(text, peer)
     if (!this.#search.noteAnswer(address, peer)) return true
     if (this.#options.book.learn(peer, [address], 'worked')) this.#isBookChanged = true
     return expected !== undefined || !this.#probing.has(address) || !this.#connected.has(peer)
@@ -172,10 +174,11 @@ export class Dialler {
   }
 
   #configure(text: string): void {
-    const { book, bootstrapLog } = this.#options
+    const { book, bootstrapLog, access } = this.#options
     const address = bootstrapLog.take(text)
     if (address === undefined) return
     this.#configured.set(text, address)
+    if (address.peer !== undefined) access.hosts.set(text, address.peer)
     book.addBootstrap(address)
   }
 
@@ -209,8 +212,9 @@ export class Dialler {
 
   /** Call when DNS no longer lists an address. */
   #unconfigure(text: string, removed: PeerAddress): void {
-    const { book, bootstrapLog } = this.#options
+    const { book, bootstrapLog, access } = this.#options
     this.#configured.delete(text)
+    access.hosts.delete(text)
     const isSame = ({ address, peer = removed.peer }: PeerAddress) =>
       address === removed.address && peer === removed.peer
     if (removed.peer === undefined || [...this.#configured.values()].some(isSame)) return

@@ -21,6 +21,7 @@ import type { Genesis } from '../../types/index.ts'
 import { type AccessView, accessView } from '../api/access-view.ts'
 import { announcedDenials } from './announced-denials.ts'
 import { IncomingValidators } from './incoming-validators.ts'
+import { inheritedPermissioning } from './inherited-permissioning.ts'
 import { LastSeen } from './last-seen.ts'
 import { openRequestsOf, readSavedRequests } from './open-requests.ts'
 
@@ -64,6 +65,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const policy = {
     ...{ self, allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
     isPermissionedByAccounts: permissioningOf(settings) === 'by-accounts',
+    inheritance: inheritedPermissioning(paths.hostPermissioned, settings, { warn: () => undefined }),
     isClosed: isClosedNode(config),
     incoming,
     recordedKeys: readDenials(paths.denials),

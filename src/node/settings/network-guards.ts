@@ -1,7 +1,7 @@
 // A node that starts in a closed network takes over the guards that it lacks (docs/run/permissioned.md). A restored home
 // may be older than they are, and a new one never had them. A network that was launched closed needs none of this.
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Accounts } from '../../accounts/index.ts'
+import { type Accounts, restrictsReading } from '../../accounts/index.ts'
 import type { ApiPorts, SubmitRefusal } from '../../api/index.ts'
 import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
@@ -75,7 +75,7 @@ export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<(
   const isRestored = home.role.signing?.gap !== undefined
   const lacking = () =>
     lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored }).filter(
-      (guard) => guard !== 'permissioned' || !node.network.guards.isPermissioned,
+      (guard) => guard !== 'permissioned' || !restrictsReading(accounts.file ?? {}),
     )
   if (lacking().length === 0) return (submit) => submit
   let wasValidator = replica.validator !== undefined

@@ -198,6 +198,11 @@ export default [
     killedBy: 'diseq accounts set never changes another account',
   },
   {
+    name: 'follower-opens-permissioned-host',
+    patch: { file: 'network/peers/access.ts', from: 'sources.includes(false)', to: 'false' },
+    killedBy: 'a follower is permissioned while its host is',
+  },
+  {
     name: 'restricted-node-admits-any-peer',
     patch: {
       file: 'network/peers/access.ts',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { guardOptions, lackingGuards } from '../../../src/home/guard-rules.ts'
+import { guardOptions, lackingGuards, mayInheritPermissioning } from '../../../src/home/guard-rules.ts'
 
 const page = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8')
 const rows = [...page.split('## Kept guards')[1].matchAll(/^\| `(\w+)` \| (.+) \| (.+) \|$/gm)]
@@ -24,6 +24,13 @@ function* cases() {
     for (const kept of combinations([...keys.map((key) => [key, ['on']]), path]))
       for (const facts of combinations(flags)) yield { chosen, kept, ...facts }
 }
+
+test('a node inherits permissioning unless an option decides it, or opens the node', () => {
+  const inherits = (chosen) =>
+    mayInheritPermissioning({ chosen, config: guardOptions({ chosen, kept: {} }, false) })
+  for (const chosen of [{}, { keepGuards: 'on' }, { requireAccounts: 'off' }]) assert.ok(inherits(chosen))
+  for (const key of ['permissioned', 'closed', 'keepGuards']) assert.ok(!inherits({ [key]: 'off' }), key)
+})
 
 test('a node has and adopts the guards that the table in the manual says', () => {
   assert.deepEqual(keys, ['closed', 'permissioned', 'requireAccounts', 'keepGuards'])

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
 import { sha256 } from '../../../../src/crypto/native/index.ts'
-import { announceGuards, denialsIn, versionIn } from '../../../../src/network/patches/user-agent.ts'
+import { announceGuards, denialsIn, guardsIn, versionIn } from '../../../../src/network/patches/user-agent.ts'
 import { PeerAccess } from '../../../../src/network/peers/access.ts'
 import { Refusals } from '../../../../src/network/peers/refusals.ts'
 import { ValidatorSets } from '../../../../src/replica/index.ts'
@@ -49,6 +49,45 @@ test('the denylist outranks the validator set, every list and an account, also o
     access.update([a], [])
     assert.deepEqual(rights(), [true, true, true, true])
   }
+})
+
+/** A node with default settings. `c` is a follower, and `d` the node itself, unless the policy names another. */
+function anInheritor(hosts: readonly PeerId[], policy = {}, saved = false) {
+  const inheritance = { saved, save: (isInherited: boolean) => Object.assign(inheritance, { saved: isInherited }) }
+  const node = aNode({ isPermissioned: false, self: d, inheritance, ...policy })
+  for (const host of hosts) node.access.hosts.set(host, host)
+  const meet = (permissioned: readonly PeerId[], open: readonly PeerId[] = []) => {
+    const guardsOf = (peer: PeerId) => guardsIn(permissioned.includes(peer) ? 'diseq/1 permissioned' : 'diseq/1')
+    node.access.inherit(new Map([...permissioned, ...open].map((peer) => [peer, guardsOf(peer)])))
+    assert.equal(inheritance.saved, node.access.isPermissioned)
+    return node.access.isPermissioned
+  }
+  return { ...node, meet }
+}
+
+test('a follower is permissioned while its host is, unless it reaches an open validator', () => {
+  const { meet } = anInheritor([a, c])
+  assert.deepEqual([meet([]), meet([outsider]), meet([], [a]), meet([b], [c])], [false, false, false, false])
+  assert.deepEqual([meet([a], [c]), meet([]), meet([], [outsider])], [true, true, true])
+  assert.deepEqual([meet([a], [b]), meet([c]), meet([], [c]), meet([b])], [false, true, false, true])
+  assert.equal(anInheritor([a], {}, true).meet([]), true, 'after a restart')
+})
+
+test('no peer makes a validator permissioned, and no validator its own sentry', () => {
+  assert.equal(anInheritor([b], { self: a }).meet([b]), false)
+  assert.equal(anInheritor([b], { self: a }, true).meet([b]), true, 'it has joined as a permissioned follower')
+  assert.equal(anInheritor([c], { privatePeerIds: [a] }).meet([a]), false)
+})
+
+test('a follower that has inherited its permissioning keeps its hosts, but no former validator', () => {
+  const { sets, clock, access, allowed } = anInheritor([a, c], {}, true)
+  assert.deepEqual(allowed(), [a, b, c])
+  for (const height of [1, 2]) sets.advance(height, setOf(1, [0, 1]))
+  clock.ms *= 2
+  assert.deepEqual(allowed(), [b, c])
+  access.update([`${c}@${a}`])
+  assert.deepEqual(allowed(), [b])
+  assert.deepEqual(anInheritor([c], { isPermissioned: true }, true).allowed(), [a, b])
 })
 
 test('every list allows a peer and makes it trusted; a delegation allows nobody', () => {

@@ -26,7 +26,7 @@ async function aDialler(t: TestContext, known = others, bootstrap: string[] = []
   const dials: Dial[] = []
   const addresses: string[] = []
   const log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
-  const access = { allows: () => true, found: new Map(), listed: new Set<PeerId>() }
+  const access = { allows: () => true, found: new Map(), hosts: new Map(), listed: new Set<PeerId>() }
   const book = new AddressBook({
     self: self as PeerId,
     isValidator: (peer) => others.includes(peer),
