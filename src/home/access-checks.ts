@@ -21,7 +21,10 @@ const misnamedConfig = 'config.yml'
 const accessOptions = ['closed', 'permissioned', 'requireAccounts', 'accountsFile', 'denylist'] as const
 
 const anonymousLines = {
-  anonymousClients: { refusing: '{ bytesPerDay: 0, read: none }', admitting: '{ read: all }' },
+  anonymousClients: {
+    refusing: '{ bytesPerDay: 0, read: none }',
+    admitting: '{ bytesPerDay: unlimited, read: all }',
+  },
   anonymousPeers: { refusing: '{ bytesPerDay: 0 }', admitting: '{}' },
 }
 

@@ -163,7 +163,9 @@ class Reader {
     const fields = this.#fields(node, name)
     requireKnown([...fields], name, known)
     const entry: AccountEntry = Object.fromEntries(
-      [...fields].map(([field, { value }]) => [field, this.#value(value, field, name)]),
+      [...fields]
+        .map(([field, { value }]) => [field, this.#value(value, field, name)])
+        .filter(([, value]) => value !== Number.POSITIVE_INFINITY),
     )
     if (entry.read === 'own' && entry.namespaces === undefined)
       throw new Fault(fields.get('read')?.value, `${name}: "read: own" requires namespaces`)
@@ -174,6 +176,13 @@ class Reader {
       )
     if (entry.burstBytes !== undefined && entry.bytesPerDay === undefined)
       throw new Fault(fields.get('burstBytes')?.value, `${name}: burstBytes requires bytesPerDay`)
+    // `{ read: all }` looks like a reader's entry, but would write anywhere. Peers have no other right than to write.
+    const namesWrites = fields.has('bytesPerDay') || fields.has('namespaces') || !known.includes('read')
+    if (!namesWrites && !this.#acceptsAmbiguous)
+      throw new Fault(
+        node,
+        `${name} does not say whether it may write, and so could write anywhere; add "bytesPerDay: 0" to forbid that, or a quota such as "bytesPerDay: 20GB" or "bytesPerDay: unlimited"`,
+      )
     return entry
   }
 
@@ -195,7 +204,9 @@ class Reader {
       return check(node, 'none, own or all', (text) => /^(none|own|all)$/.exec(text.toLowerCase())?.[0])
     if (quotaFields.includes(field))
       return check(node, 'a size such as 20GB, 500 MiB or 1000, without a thousands separator', (text) =>
-        sizeOf(text, { acceptsAmbiguous: this.#acceptsAmbiguous }),
+        field === 'bytesPerDay' && text.toLowerCase() === 'unlimited'
+          ? Number.POSITIVE_INFINITY
+          : sizeOf(text, { acceptsAmbiguous: this.#acceptsAmbiguous }),
       )
     const list = this.#resolved(node)
     return (isSeq(list) ? list.items : [node]).map((item) => {

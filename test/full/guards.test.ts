@@ -15,7 +15,10 @@ import { type TestScope, tempDir } from '../support/scope.ts'
 import { childEnvironment, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
-const file: AccountsFile = { ...closed, accounts: { admin: { ...tokensOf('admin'), read: 'all' } } }
+const file: AccountsFile = {
+  ...closed,
+  accounts: { admin: { ...tokensOf('admin'), bytesPerDay: 0, read: 'all' } },
+}
 const statusOf = (url = '') => new Client({ nodes: [{ url, token: tokenOf('admin') }] }).status()
 const alarmOf = async (url: string | undefined, wanted: string) =>
   (await statusOf(url)).alarms?.find(({ name }) => name === wanted)?.problem ?? ''

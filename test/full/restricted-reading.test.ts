@@ -44,7 +44,9 @@ test('on a node with default settings', async (t) => {
     assert.deepEqual((await storedAccess(copy)).anonymousPeers, { reads: [], writes: [] })
     await Promise.all([follower.start(), outsider.start()])
     await waitFor('the outsider is refused', async () =>
-      (await follower.get('/v1/operator')).text.includes(`"refused":[{"peerId":"${peerIdOfHome(outsider.home)}"`),
+      (await follower.get('/v1/operator')).text.includes(
+        `"refused":[{"peerId":"${peerIdOfHome(outsider.home)}"`,
+      ),
     )
     await follower.stop()
     await follower.start('--permissioned', 'off')

@@ -60,7 +60,9 @@ export class Homes {
     writeKeys(home, this.#keysOf(node))
     makeHome({ home, genesis: this.genesis, config })
     if (signer !== undefined) rmSync(paths.votingSeed)
-    const accounts = { [clientAccount]: { owner: 'self', read: 'all', ...tokensOf(clientAccount) } }
+    // The last release does not know `unlimited`.
+    const terms = { owner: 'self', bytesPerDay: '1PB', read: 'all' }
+    const accounts = { [clientAccount]: { ...terms, ...tokensOf(clientAccount) } }
     const anonymousClients = { ...closed.anonymousClients, read: 'none' }
     if (isClosed) writeFileSync(paths.accounts, JSON.stringify({ ...closed, anonymousClients, accounts }))
   }

@@ -1,6 +1,6 @@
 // Accounts for tests: a file for a running node, and requests with a token.
 import { statSync, writeFileSync } from 'node:fs'
-import { type AccountsFile, tokenHashOf } from '../../src/accounts/index.ts'
+import { type AccountsFile, type Terms, tokenHashOf } from '../../src/accounts/index.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { waitFor } from './wait.ts'
 
@@ -19,11 +19,22 @@ export function bearerOf(name: string): { authorization: string } {
   return { authorization: `Bearer ${tokenOf(name)}` }
 }
 
+/** The text of a file with these entries. One without a quota or namespaces has to say that it is unlimited. */
+function accountsJson({ anonymousClients, accounts, ...rest }: AccountsFile): string {
+  const stated = (terms: Terms) => (terms.namespaces ? terms : { bytesPerDay: 'unlimited', ...terms })
+  return JSON.stringify({
+    ...rest,
+    anonymousClients: anonymousClients && stated(anonymousClients),
+    accounts:
+      accounts && Object.fromEntries(Object.entries(accounts).map(([name, entry]) => [name, stated(entry)])),
+  })
+}
+
 /** Resolves once the node that runs in this home has loaded the file. */
 export async function setAccounts(home: string, file: AccountsFile): Promise<void> {
   const { accounts, token } = homePaths(home)
   const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
   const before = loadedAt()
-  writeFileSync(accounts, JSON.stringify(file))
+  writeFileSync(accounts, accountsJson(file))
   await waitFor('the node has loaded its accounts', () => loadedAt() !== before)
 }

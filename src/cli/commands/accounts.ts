@@ -209,7 +209,7 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
   const target = targetOf(options, context.terminal)
   const isUnlimited = bytesPerDay === 'unlimited'
   const changes: FieldChanges = {
-    bytesPerDay: isUnlimited ? null : bytesPerDay,
+    bytesPerDay,
     burstBytes: burstBytes === 'default' || (isUnlimited && burstBytes === undefined) ? null : burstBytes,
     namespaces: namespacesOf(options),
     read,
@@ -219,8 +219,8 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
   if (Object.values(changes).every((value) => value === undefined))
     throw new UsageError('nothing to change: pass an option such as --bytes-per-day')
   const entry = await editEntry(name, target, context, (_, file) =>
-    name === 'anonymousClients' && file.anonymousClients === undefined && changes.read === undefined
-      ? { ...changes, ...absentClientTerms(target) }
+    name === 'anonymousClients' && file.anonymousClients === undefined
+      ? { ...changes, ...absentClientTerms(target, changes) }
       : changes,
   )
   const { tokens: _, peers: __, ...rights } = entry
@@ -231,14 +231,17 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
   )
 }
 
-/** A new `anonymousClients` keeps the right of an absent one, which reads everything on an open node and nothing on a closed
- *  one. @throws UsageError if the node is unknown. */
-function absentClientTerms(target: Target): FieldChanges {
-  if (target.kind === 'apart')
-    throw new UsageError(
-      `${target.path} does not say what anonymousClients may read; add --read none or --read all`,
-    )
-  return { read: closesAccounts(target.settings.config) ? 'none' : 'all' }
+/** A new `anonymousClients` keeps the other rights of an absent one, which may do everything on an open node and nothing on a
+ *  closed one. @throws UsageError if the node is unknown. */
+function absentClientTerms(target: Target, { read, bytesPerDay }: FieldChanges): FieldChanges {
+  if (target.kind === 'of-home')
+    return closesAccounts(target.settings.config)
+      ? { bytesPerDay: bytesPerDay ?? '0', read: read ?? 'none' }
+      : { bytesPerDay: bytesPerDay ?? 'unlimited', read: read ?? 'all' }
+  if (read !== undefined) return {}
+  throw new UsageError(
+    `${target.path} does not say what anonymousClients may read; add --read none or --read all`,
+  )
 }
 
 async function rotate(name: string, options: RotateOptions, context: Context): Promise<void> {

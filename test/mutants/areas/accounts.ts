@@ -198,6 +198,11 @@ export default [
     killedBy: 'diseq accounts set never changes another account',
   },
   {
+    name: 'reader-writes-anywhere',
+    patch: { file: 'home/accounts-file.ts', from: '!namesWrites && ', to: 'false && ' },
+    killedBy: 'an entry must state its right to write',
+  },
+  {
     name: 'follower-opens-permissioned-host',
     patch: { file: 'network/peers/access.ts', from: 'sources.includes(false)', to: 'false' },
     killedBy: 'a follower is permissioned while its host is',

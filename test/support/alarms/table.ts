@@ -350,7 +350,7 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
   start: async (t) => {
     const network = await TestNetwork.make(t, { powers: [3, 1], chainId: 'e2e--closed' })
     const anna = network.node(0)
-    writeFileSync(homePaths(anna.home).accounts, 'anonymousClients: { read: all }\n')
+    writeFileSync(homePaths(anna.home).accounts, 'anonymousClients: { bytesPerDay: 0, read: all }\n')
     const [token] =
       /diseq_\S+/.exec(await succeeds('accounts', 'add', 'guest', '--of', 'self', '--home', anna.home)) ?? []
     await anna.start()
@@ -396,7 +396,7 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
         const request = await operators.propose(anna, '--remove', 'node1')
         const { code, err } = await operators.submit(request, await operators.sign(request, [anna]), anna)
         assert.equal(code, 0, err)
-        appendFileSync(homePaths(anna.home).accounts, '  handwritten: { read: all }\n')
+        appendFileSync(homePaths(anna.home).accounts, '  handwritten: { bytesPerDay: 0, read: all }\n')
       },
       says: /until they have an owner: account handwritten$/,
     },

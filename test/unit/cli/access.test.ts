@@ -108,7 +108,7 @@ test('the check before an upgrade names every entry that needs an owner, and the
     paths.config,
     `allowlist: [${peer}]\npersistentPeers: [/ip4/192.0.2.1/tcp/1/p2p/${sentry}]\nprivatePeerIds: [${hidden}, ${idOf('node1')}]\n`,
   )
-  writeFileSync(paths.accounts, 'accounts:\n  app: { read: all }\n')
+  writeFileSync(paths.accounts, 'accounts:\n  app: { bytesPerDay: unlimited, read: all }\n')
   const steps = [...[peer, sentry, hidden].map((id) => `access allow ${id}`), 'accounts set app']
   await fails('accounts list', new RegExp(steps.map((step) => `run "diseq ${step} --of OWNER"`).join(', ')))
   for (const step of steps) await run(`${step} --of node1`)

@@ -76,12 +76,12 @@ test('a file with accounts must state its anonymous entries, unless the node is 
   const { paths, run, fails } = aHome(t)
   writeFileSync(
     paths.accounts,
-    'anonymousPeers: {}\naccounts:\n  acme: { read: all, owner: self }\n  bolt: { read: all }\n',
+    'anonymousPeers: {}\naccounts:\n  acme: { bytesPerDay: 0, owner: self }\n  bolt: { bytesPerDay: 0 }\n',
   )
   for (const line of ['list', 'add cleo'])
     await fails(
       line,
-      /add "anonymousClients: \{ bytesPerDay: 0, read: none \}", or .* "anonymousClients: \{ read/,
+      /add "anonymousClients: \{ bytesPerDay: 0, read: none \}", or .* "anonymousClients: \{ bytesPerDay: unlimited/,
     )
   await run('remove bolt')
   appendFileSync(paths.config, 'closed: on\n')
@@ -94,6 +94,16 @@ test('deleting the last account by hand does not open a node whose file then has
   await fails('list', /to refuse them, add "anonymousClients: .*" and "anonymousPeers: /)
   writeFileSync(paths.accounts, 'anonymousClients: { bytesPerDay: 1GB, read: all }\n')
   await run('list')
+})
+
+test('an entry must state its right to write, and every command writes one that does', async (t) => {
+  const { paths, run, fails } = aHome(t)
+  const options = ['--all-namespaces', '--read-only', '--monitor', '--read none']
+  for (const [at, option] of options.entries()) await run(`add app${at} ${option}`)
+  await run('set app0 --bytes-per-day unlimited')
+  assert.match(await run('list'), /^app0 +unlimited +all +all/m)
+  appendFileSync(paths.accounts, '  auditor: { read: all }\n')
+  await fails('list', /auditor does not say whether it may write.* add "bytesPerDay: 0"/)
 })
 
 test('an edit grants no right that it does not name, and prints the rights that result', async (t) => {
@@ -178,7 +188,10 @@ test('a restore also holds persistent peers, private peers and anonymous rights'
     paths.config,
     `persistentPeers: [/ip4/192.0.2.1/tcp/1/p2p/${sentry}]\nprivatePeerIds: [${hidden}]\n`,
   )
-  writeFileSync(paths.accounts, 'anonymousClients: { read: all }\nanonymousPeers: {}\n')
+  writeFileSync(
+    paths.accounts,
+    'anonymousClients: { bytesPerDay: unlimited, read: all }\nanonymousPeers: {}\n',
+  )
   await run('list')
   const [backup, restored] = [join(tempDir(t), 'backup'), join(tempDir(t), 'home')]
   await succeeds('backup', backup, '--home', home)

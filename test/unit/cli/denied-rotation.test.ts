@@ -392,7 +392,7 @@ test('the status names the latest successor, without an alarm, until it is denie
 
 test("a company's node that has become a validator is its successor, also if it has an account", (t) => {
   const accounts = new Accounts()
-  const text = `accounts:\n  second: { owner: ${dansKey}, read: all, peers: [${newKey}] }\n`
+  const text = `accounts:\n  second: { owner: ${dansKey}, bytesPerDay: 1GB, read: all, peers: [${newKey}] }\n`
   accounts.replace(readAccountsFile(text, 'accounts.yaml'))
   const node = aNode(t, { accounts })
   node.apply(joining)

@@ -39,8 +39,8 @@ test('sizes, tokens, namespaces and indentation are read as people type them', (
     `[ “${hash}”\u200b ]`,
     `\n      - ${tokenOf('s3cret')} `,
   ])
-    assert.deepEqual(acmeOf(`tokens: ${text}`), { tokens: [hash] })
-  assert.deepEqual(acmeOf(`tokens: [${'1'.repeat(64)}]`)?.tokens, ['1'.repeat(64)])
+    assert.deepEqual(acmeOf(`bytesPerDay: Unlimited\n    tokens: ${text}`), { tokens: [hash] })
+  assert.deepEqual(acmeOf(`{ bytesPerDay: 0, tokens: [${'1'.repeat(64)}] }`)?.tokens, ['1'.repeat(64)])
   assert.deepEqual(acmeOf('namespaces: [0x00ab, 007, no, acme/*]')?.namespaces, [
     '0x00ab',
     '007',
@@ -48,8 +48,8 @@ test('sizes, tokens, namespaces and indentation are read as people type them', (
     'acme/*',
   ])
   assert.deepEqual(acmeOf('namespaces: "a, b"')?.namespaces, ['a, b'])
-  const tabs = `accounts:\n\tacme: &a\n\t\tread:\tALL\t# ours\n\tbolt: *a\n\tcleo: { read: all, peers: /ip4/192.0.2.1/tcp/1/p2p/${peer} }`
-  const all = { read: 'all' }
+  const tabs = `accounts:\n\tacme: &a\n\t\tbytesPerDay: 0\n\t\tread:\tALL\t# ours\n\tbolt: *a\n\tcleo: { bytesPerDay: 0, read: all, peers: /ip4/192.0.2.1/tcp/1/p2p/${peer} }`
+  const all = { bytesPerDay: 0, read: 'all' }
   assert.deepEqual(readAccountsFile(tabs, 'a').accounts, {
     acme: all,
     bolt: all,
@@ -75,8 +75,8 @@ test('aliases and merges are resolved once each', (t) => {
   const resolve = t.mock.method(Alias.prototype, 'resolve')
   // Reading a merged entry at every use would take 2^60 steps.
   const plans = Array.from({ length: 60 }, (_, at) => `x-${at + 1}: &p${at + 1} { <<: [*p${at}, *p${at}] }\n`)
-  const text = `x-0: &p0 { read: all }\n${plans.join('')}accounts: { acme: *p60 }`
-  assert.deepEqual(readAccountsFile(text, 'a').accounts, { acme: { read: 'all' } })
+  const text = `x-0: &p0 { bytesPerDay: 0 }\n${plans.join('')}accounts: { acme: *p60 }`
+  assert.deepEqual(readAccountsFile(text, 'a').accounts, { acme: { bytesPerDay: 0 } })
   assert.equal(resolve.mock.callCount(), 0)
 })
 
@@ -114,7 +114,14 @@ test('an unclear file is refused with its line and the cause, and without any to
     [`${acme}tokens: [diseq_s3cret]`]: /line 3: .*SHA-256/,
     [`${acme}tokens: [${tokenOf('s3cret')}`]: /line 3: /,
     [`${acme}${tokenOf('s3cret')}: x`]: /line 3: acme has no field/,
-    [`${acme}tokens: [${hash}]\n  bolt:\n    tokens: [${hash}]`]: /line 5: .*already belongs to acme/,
+    [`${acme}{ bytesPerDay: 0, tokens: [${hash}] }\n  bolt:\n    tokens: [${hash}]`]:
+      /line 5: .*already belongs to acme/,
+    [`${acme}read: all`]: /line 3: acme does not say whether it may write.* add "bytesPerDay: 0"/,
+    [`${acme}monitor: on`]: /line 3: acme does not say whether it may write/,
+    [`${acme}tokens: [${hash}]`]: /line 3: acme does not say whether it may write/,
+    'anonymousClients: { read: all }': /line 1: anonymousClients does not say whether it may write/,
+    [`${acme}{ bytesPerDay: unlimited, burstBytes: 1MB }`]: /line 3: .*burstBytes requires bytesPerDay/,
+    [`${acme}{ bytesPerDay: 1GB, burstBytes: unlimited }`]: /line 3: .*expected a size/,
   }
   for (const [text, cause] of Object.entries(refused))
     assert.throws(
@@ -270,7 +277,7 @@ test('the commands follow an accounts file outside the home', async (t) => {
 
 test('an account whose anchor others use is not removed', async (t) => {
   const { path, run } = aHome(t)
-  const text = 'accounts:\n  acme: &plan { read: all }\n  bolt: *plan\n'
+  const text = 'accounts:\n  acme: &plan { bytesPerDay: 0 }\n  bolt: *plan\n'
   writeFileSync(path, text)
   const { code, err } = await run('remove', 'acme')
   assert.deepEqual([code, readFileSync(path, 'utf8')], [2, text])
@@ -291,7 +298,8 @@ test('names keep the joiners that their script needs, and lose other format char
 
 test('adding or removing an account changes no other', async (t) => {
   const { path, run } = aHome(t)
-  const text = 'accounts:\n  admin: &plan { read: all }\n  acme: &plan { read: none }\n  bolt: *plan\n'
+  const text =
+    'accounts:\n  admin: &plan { bytesPerDay: 1GB }\n  acme: &plan { bytesPerDay: 0 }\n  bolt: *plan\n'
   writeFileSync(path, text)
   const { code, err } = await run('remove', 'acme')
   assert.deepEqual([code, readFileSync(path, 'utf8')], [2, text])
@@ -361,10 +369,6 @@ test('diseq accounts set never changes another account through an alias', async 
     'accounts:\n  acme: &plan { bytesPerDay: 1GB, read: all }\n  bolt: *plan\n  cleo: { <<: *plan }\n',
   )
   assert.match((await run('set', 'acme', '--bytes-per-day', '2GB')).err, /bolt would change too/)
-  assert.match(
-    (await run('set', 'cleo', '--bytes-per-day', 'unlimited')).err,
-    /takes bytesPerDay from an alias/,
-  )
   for (const name of ['bolt', 'anonymousClients'])
     assert.equal((await run('set', name, '--bytes-per-day', '2GB')).code, 0)
   const [plan, raised] = [1e9, 2e9].map((bytesPerDay) => ({ bytesPerDay, read: 'all' }))
@@ -373,11 +377,16 @@ test('diseq accounts set never changes another account through an alias', async 
     accounts: { acme: plan, bolt: raised, cleo: plan },
   })
   assert.match(readFileSync(path, 'utf8'), /^anonymousClients/)
+  writeFileSync(
+    path,
+    'x-plan: &plan { namespaces: [a] }\naccounts:\n  cleo: { <<: *plan, bytesPerDay: 1GB }\n',
+  )
+  assert.match((await run('set', 'cleo', '--all-namespaces')).err, /takes namespaces from an alias/)
 })
 
 test('diseq accounts set does not let anonymous clients read a closed node unasked', async (t) => {
   const { home, path, run } = aHome(t)
-  const text = 'accounts:\n  acme: { read: all }\n'
+  const text = 'accounts:\n  acme: { bytesPerDay: 0, read: all }\n'
   const copy = join(tempDir(t), 'customers.yaml')
   for (const file of [path, copy]) writeFileSync(file, text)
   writeFileSync(homePaths(home).config, 'closed: on\n')
@@ -388,6 +397,9 @@ test('diseq accounts set does not let anonymous clients read a closed node unask
   assert.equal((await run(...set)).code, 0)
   const { anonymousClients } = readAccountsFile(readFileSync(path, 'utf8'), path)
   assert.deepEqual(anonymousClients, { bytesPerDay: 0, read: 'none' })
+  writeFileSync(path, text)
+  assert.equal((await run('set', 'anonymousClients', '--read', 'all')).code, 0)
+  assert.equal(readAccountsFile(readFileSync(path, 'utf8'), path).anonymousClients?.bytesPerDay, 0)
   // With this option off, anonymous clients already read everything.
   writeFileSync(homePaths(home).config, 'closed: on\nrequireAccounts: off\n')
   writeFileSync(path, text)
@@ -397,7 +409,10 @@ test('diseq accounts set does not let anonymous clients read a closed node unask
 
 test('diseq accounts rotate adds a token, and --finish leaves only the newest', async (t) => {
   const { path, run } = aHome(t)
-  writeFileSync(path, `accounts:\n  acme: { read: all, tokens: ${tokenOf('acme')} }\n  bolt: { read: all }\n`)
+  writeFileSync(
+    path,
+    `accounts:\n  acme: { bytesPerDay: 0, tokens: ${tokenOf('acme')} }\n  bolt: { bytesPerDay: 0 }\n`,
+  )
   const tokensNow = () => readAccountsFile(readFileSync(path, 'utf8'), path).accounts?.acme?.tokens
   const second = (await run('rotate', 'acme')).out.trim()
   const { token: third } = JSON.parse((await run('rotate', 'acme', '--json')).out)

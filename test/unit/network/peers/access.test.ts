@@ -53,11 +53,15 @@ test('the denylist outranks the validator set, every list and an account, also o
 
 /** A node with default settings. `c` is a follower, and `d` the node itself, unless the policy names another. */
 function anInheritor(hosts: readonly PeerId[], policy = {}, saved = false) {
-  const inheritance = { saved, save: (isInherited: boolean) => Object.assign(inheritance, { saved: isInherited }) }
+  const inheritance = {
+    saved,
+    save: (isInherited: boolean) => Object.assign(inheritance, { saved: isInherited }),
+  }
   const node = aNode({ isPermissioned: false, self: d, inheritance, ...policy })
   for (const host of hosts) node.access.hosts.set(host, host)
   const meet = (permissioned: readonly PeerId[], open: readonly PeerId[] = []) => {
-    const guardsOf = (peer: PeerId) => guardsIn(permissioned.includes(peer) ? 'diseq/1 permissioned' : 'diseq/1')
+    const guardsOf = (peer: PeerId) =>
+      guardsIn(permissioned.includes(peer) ? 'diseq/1 permissioned' : 'diseq/1')
     node.access.inherit(new Map([...permissioned, ...open].map((peer) => [peer, guardsOf(peer)])))
     assert.equal(inheritance.saved, node.access.isPermissioned)
     return node.access.isPermissioned
@@ -75,7 +79,11 @@ test('a follower is permissioned while its host is, unless it reaches an open va
 
 test('no peer makes a validator permissioned, and no validator its own sentry', () => {
   assert.equal(anInheritor([b], { self: a }).meet([b]), false)
-  assert.equal(anInheritor([b], { self: a }, true).meet([b]), true, 'it has joined as a permissioned follower')
+  assert.equal(
+    anInheritor([b], { self: a }, true).meet([b]),
+    true,
+    'it has joined as a permissioned follower',
+  )
   assert.equal(anInheritor([c], { privatePeerIds: [a] }).meet([a]), false)
 })
 
