@@ -233,6 +233,9 @@ test("no namesake inherits a validator's entries, unless its key has signed or i
   await check(renaming, anna)
   await node.run('deny', dansKey)
   await check(rotation, anna)
+  node.onRequest.mock.mockImplementation(() => assert.fail('the route is out of reach'))
+  await assert.rejects(check(rotation, anna), /does not say whether .* node\.token with --token-file/)
+  await check(rotation, anna, dan)
 })
 
 test("allowing a company's name releases all its keys, and allowing an id only that key", async (t) => {

@@ -1,11 +1,14 @@
 // Signs a change request with a home's voting key, once the operator has reviewed it.
+import { ClientError } from '../../../client/index.ts'
 import { approve, signerOf } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { rotationsOf } from '../../../membership/succession.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { admitIncoming } from '../access/admit-incoming.ts'
 import { requireNoDeniedName, requireSameCompany } from './consequences.ts'
 import type { OwnNode } from './own-node.ts'
+import { readBoard } from './published.ts'
 import { confirmChange, reviewChange } from './review.ts'
 import { requireOwnKey } from './signatures.ts'
 
@@ -32,10 +35,23 @@ export async function approveChange(
     )
   requireNoDeniedName(file, own)
   const isPublished = published !== undefined
-  if (isPublished) await requireSameCompany(file, own, [index, ...published.map(signerOf)])
+  const signatures = published ?? (await signaturesOfRotation(file, own))
+  await requireSameCompany(file, own, [index, ...signatures.map(signerOf)])
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)
   await admitIncoming({ own, file, signature, isPublished }, terminal)
   return signature
+}
+
+/** What the chain has for a request in a file, if that rotates keys. Empty if the node cannot say, so that the old key counts as
+ *  not having signed. */
+async function signaturesOfRotation(file: RequestFile, own: OwnNode): Promise<readonly SignatureFile[]> {
+  if (rotationsOf(own.set.validators, file.request.validators).size === 0) return []
+  try {
+    return (await readBoard(own.address, file.hash)).requests.flatMap(({ signatures }) => signatures)
+  } catch (error) {
+    if (error instanceof Failure || error instanceof ClientError) return []
+    throw error
+  }
 }

@@ -87,7 +87,15 @@ export async function requireSameCompany(
     signers.includes(index) ? [] : (set.validators[index] ?? []),
   )
   if (unvouched.length === 0) return
-  const { peers = [], accounts = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const { peers, accounts } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const signFirst =
+    'Have that key sign it first, and if it signs a file, run "diseq validators publish" with that'
+  if (peers === undefined || accounts === undefined)
+    throw new Failure(
+      formatText(
+        `not signed, because the present key of ${namesOf(unvouched, ', ')} has not signed the request, and ${address} does not say whether the new keys would inherit nodes or accounts. ${signFirst}; or pass the node's node.token with --token-file`,
+      ),
+    )
   const owners = [...peers, ...accounts].flatMap(({ owner }) =>
     owner && owner.state !== 'denied' ? owner.peerId : [],
   )
@@ -95,7 +103,7 @@ export async function requireSameCompany(
   if (owner === undefined) return
   throw new Failure(
     formatText(
-      `not signed, because the new keys would inherit the nodes and accounts of ${nameText(owner.name)}, whose present key has not signed the request. Have that key propose or sign it first, or if it is stolen or lost, run "diseq access deny ${owner.peerId}". Another company needs another name`,
+      `not signed, because the new keys would inherit the nodes and accounts of ${nameText(owner.name)}, whose present key has not signed the request. ${signFirst}; or if it is stolen or lost, run "diseq access deny ${owner.peerId}". Another company needs another name`,
     ),
   )
 }
