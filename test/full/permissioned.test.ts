@@ -1,6 +1,9 @@
 // A permissioned network of real processes, through a change of validators.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { homePaths } from '../../src/home/home-paths.ts'
+import { requestsNamespace } from '../../src/membership/board.ts'
 import { statusOf } from '../support/chains.ts'
 import { waitForReady } from '../support/cluster.ts'
 import { diseq, Operators } from '../support/operators.ts'
@@ -41,9 +44,14 @@ test('a network becomes permissioned node by node, and replaces a validator thro
   assert.equal(code, 0, err)
   // Dora does not list Ben, so she allows him only as an outgoing validator.
   await waitFor('Ben may stop', async () => (await statusOf(ben)).membership?.mayStop)
-  const late = [await ben.get('/v1/blocks/1'), await ben.post('/v1/messages', { data: btoa('late') })]
+  const write = (fields = {}, headers = {}) =>
+    ben.post('/v1/messages', { data: btoa('late'), ...fields }, headers)
+  const signature = { namespace: requestsNamespace }
+  const late = [await ben.get('/v1/blocks/1'), await write(), await write(signature)]
   for (const { status, text } of late)
     assert.deepEqual([status, /validator has been removed/.test(text)], [503, true], text)
+  const authorization = `Bearer ${readFileSync(homePaths(ben.home).token, 'utf8').trim()}`
+  assert.equal((await write(signature, { authorization })).status, 202)
   assert.match((await diseq(['access', '--home', ben.home])).out, /^\(no token\) +none +none/m)
   assert.equal((await diseq(['validators', 'requests', '--home', ben.home])).code, 0)
   await network.finalize('after the removal', dora)

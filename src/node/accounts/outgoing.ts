@@ -34,4 +34,6 @@ export async function watchOwnRemoval(
   }
   review(replica.head.state)
   replica.onFinal(({ final }) => review(final.block.header))
+  // Accounts or a host can make the node permissioned while the chain is idle.
+  accounts.onChange(() => review(replica.head.state))
 }

@@ -67,12 +67,11 @@ export function admitWrites(
   // A write that outlasts a stall is still stored, so it is charged inside the wait for the disk.
   const chargeAndStore = chargeWrites({ submitMessages: store, messageStates }, accounts, replica.head)
   return (messages, context) => {
-    // A removed validator can still sign and submit a request that lets it return.
-    if (
-      accounts.isOutgoing &&
-      messages.some(({ namespace }) => namespace !== requestsNamespace && namespace !== validatorsNamespace)
-    )
-      return Promise.resolve(removed)
+    // A removed validator can still sign and submit a request that lets it return. Only its operator may publish signatures,
+    // because their namespace takes any data, whereas the replica verifies a submitted request.
+    const isForReturn = ({ namespace }: Message) =>
+      namespace === validatorsNamespace || (namespace === requestsNamespace && context.caller?.hasHomeToken)
+    if (accounts.isOutgoing && !messages.every(isForReturn)) return Promise.resolve(removed)
     const refusal = stranding.refusal ?? lost.refusal ?? writeWatch.refusal
     if (refusal !== undefined) return Promise.resolve(refusal)
     return stall.unlessStalled(() => chargeAndStore(messages, context))

@@ -218,8 +218,12 @@ test("a removed validator's node serves its own peers and clients no messages, u
   assert.deepEqual(rightsAfter(3, 5 + tenMinutes), outgoing)
   const [restarted, open] = [new Accounts(), new Accounts()]
   await watchOwnRemoval(home, replica, restarted, { guards: { isPermissioned: true, isClosed: false } })
-  await watchOwnRemoval(home, replica, open, { guards: { isPermissioned: false } })
+  const guards = { isPermissioned: false }
+  await watchOwnRemoval(home, replica, open, { guards })
   assert.deepEqual([restarted.isOutgoing, open.isOutgoing], [true, false])
+  guards.isPermissioned = true
+  open.recheck()
+  assert.equal(open.isOutgoing, true, 'without a further block')
   assert.deepEqual([rightsAfter(4, 2 * tenMinutes), restarted.isOutgoing], [admitted, false])
 })
 
