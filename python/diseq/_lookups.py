@@ -87,6 +87,11 @@ class Lookups:
         asks = [asyncio.wait_for(ask(node), _SURVEY_SECONDS) for node in self._failover.nodes]
         return [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, tuple)]
 
+    async def first_kept_height(self) -> int:
+        """Of all nodes. One that fails may have every block."""
+        histories = await self.histories(self._anchor.height)
+        return min(blocks.start for _, blocks in histories) if len(histories) == len(self._failover.nodes) else 1
+
     @property
     def witnesses_needed(self) -> int:
         """How many nodes must agree that a message is lost, if the client has a genesis file."""

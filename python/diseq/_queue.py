@@ -37,6 +37,8 @@ class QueueEntry:
     """Its caller knows that it is sent, so `close` waits for it, and its loss is reported."""
     is_owed = False
     """Its call has failed although the program still wanted it, as after a timeout, so `close` waits for it."""
+    listed: Collection[str] = ()
+    """The ids that its first acknowledgement has listed as duplicates."""
     refused_at = math.inf
     patience: Patience | None = None
     """Starts once every address has refused it or has failed."""

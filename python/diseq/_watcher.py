@@ -116,25 +116,22 @@ class Watcher:
             self._offer_to_others(link, entries, doubted)
 
     async def _settle_unprovable(self, link: Link, entries: Sequence[QueueEntry], error: Error) -> None:
-        """A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. A
-        node without those ids would sequence them again, so they are resent only if one with their block lacks them."""
+        """A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. They
+        are given up if no node has their blocks. Otherwise they are resent, which their `since` makes safe (CL8)."""
         claims = await self._lookups.at_link(link, [each for entry in entries for each in entry.open])
-        if not (final := _ids_with(claims, 'final')):
+        if not (heights := {each: claims[each]['height'] for each in _ids_with(claims, 'final')}):
             raise error
-        histories = await self._lookups.histories(self._anchor.height)
-        states, disputed = await self._lookups.everywhere(final), set[str]()
-        for each in final:
-            height = claims[each]['height']
-            reached = min(height, self._anchor.height)
-            if any(
-                node in states[each]['lackedBy'] and blocks.start <= height and reached < blocks.stop
-                for node, blocks in histories
-            ):
-                disputed.add(each)
-        link.is_doubted = True
-        self._give_up(entries, {each: error for each in final if each not in disputed}, states)
-        if disputed:
-            self._offer_to_others(link, entries, dict.fromkeys(disputed, error))
+        first_kept, pruned = await self._lookups.first_kept_height(), set[str]()
+        for entry in entries:
+            for each in filter(heights.__contains__, entry.open):
+                if each in entry.listed and heights[each] < entry.lowest_since:
+                    entry.earlier[each] = max(heights[each], 1)
+                if max(heights[each], entry.lowest_since) < first_kept:
+                    pruned.add(each)
+        link.is_doubted = link.is_doubted or bool(pruned)
+        self._queue.lose(entries, dict.fromkeys(pruned, error))
+        if kept := heights.keys() - pruned:
+            self._offer_to_others(link, entries, dict.fromkeys(kept, error))
 
     def _offer_to_others(self, link: Link, entries: Sequence[QueueEntry], errors: Mapping[str, Error]) -> None:
         for entry in entries:

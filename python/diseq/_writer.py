@@ -335,6 +335,7 @@ class Writer:
                 self._failover.report(list(entry.refusals.values()))
             self._queue.acknowledge(link, entry, ticket)
             if call:
+                entry.listed = {entry.messages[at].id for at in marks[entry]} if marks else ()
                 self._tell(call, entry, marks.get(entry, []) if entry.copies == 1 else [], repeats.get(entry, []))
         # The callers that were just woken get to join the next request.
         await asyncio.sleep(0)

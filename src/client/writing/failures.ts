@@ -57,7 +57,7 @@ export class Failures {
     for (const entry of queue.entries) {
       const errors = entry.callers.size > 0 || entry.refusals?.size ? this.#errorsOf(entry) : [undefined]
       if (!errors.every((error) => error !== undefined)) continue
-      if (entry.refusals?.size && entry.copies > 0) stuck.set(entry, mostInformative(errors))
+      if (entry.refusals?.size && entry.copies > 0) stuck.set(entry, obstacleOf(errors))
       if (this.#awaitsQuota(entry, errors, told) || this.#mayRecover(entry, errors)) continue
       const lasting = [...(entry.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
       const error = mostInformative(lasting.length > 0 ? lasting : errors)
@@ -88,7 +88,7 @@ export class Failures {
     try {
       if (!told.has(onOverQuota)) onOverQuota(soonest)
       told.add(onOverQuota)
-      entry.refusals = undefined
+      entry.refusals = entry.stuckSinceMs = undefined
     } catch (error) {
       this.#sending.queue.fail(entry, error)
     }
@@ -123,6 +123,11 @@ export class Failures {
  *  its node comes back or the denial ends. @param lasting those of the errors that waiting does not heal. */
 function isKept(entry: Entry, errors: readonly ClientError[], lasting: readonly ClientError[]): boolean {
   return entry.isAcknowledged && lasting.every(isDenied) && errors.some((each) => !lasting.includes(each))
+}
+
+/** What the calls behind an entry wait for. Some wait for a quota without a limit, whatever the other nodes say. */
+function obstacleOf(errors: readonly ClientError[]): ClientError {
+  return errors.find((error) => error instanceof OverQuota) ?? mostInformative(errors)
 }
 
 /** A 412 is no refusal of the request: the node has restarted, or a load balancer keeps picking others. */

@@ -75,8 +75,8 @@ export async function confirmed(
   return credible
 }
 
-/** A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. A node without
- *  those ids would sequence them again, so they are resent only if one that has their block lacks them.
+/** A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. They are given
+ *  up if no node has their blocks. Otherwise they are resent, which their `since` makes safe (protocol CL8).
  *  @throws the error, if it has another cause. */
 export async function settleUnprovable(
   link: Link,
@@ -91,25 +91,20 @@ export async function settleUnprovable(
   )
   if (heights.size === 0) throw error
   const histories = await historiesOf(context, anchor.height)
-  const surveyed = await lookUpEverywhere(context, anchor, [...heights.keys()])
-  const isDisputed = ({ best, lackedBy }: Surveyed) => {
-    const height = heights.get(best.id) as number
-    const hasBlock = ({ firstHeight = 1, finalHeight }: History) =>
-      firstHeight <= height && finalHeight >= Math.min(height, anchor.height)
-    return histories.some((history) => lackedBy.includes(history.nodeId) && hasBlock(history))
-  }
-  link.isDoubted = true
+  const hasHeardAll = histories.length === new Set(context.nodes).size
+  const firstKept = hasHeardAll ? Math.min(...histories.map(({ firstHeight = 1 }) => firstHeight)) : 1
   for (const { entry, indexes } of parts) {
-    const [proven, unproven] = [new Map<number, MessageState>(), [] as number[]]
+    const pruned: number[] = []
     for (const at of indexes) {
-      const found = surveyed.get(entry.ids[at] as MessageId)
-      if (found === undefined || found.best.state === 'pending') continue
-      if (found.best.state === 'final') proven.set(at, found.best as MessageState)
-      else if (isDisputed(found)) link.revoke(entry, error)
-      else unproven.push(at)
+      const height = heights.get(entry.ids[at] as MessageId)
+      if (height === undefined) continue
+      entry.noteEarlierCopy(at, height)
+      if (Math.max(height, entry.since) < firstKept) pruned.push(at)
+      else link.revoke(entry, error)
     }
-    queue.settle(entry, link.node, proven)
-    if (unproven.length > 0) queue.drop(entry, error, unproven)
+    if (pruned.length === 0) continue
+    link.isDoubted = true
+    queue.drop(entry, error, pruned)
   }
   return undefined
 }

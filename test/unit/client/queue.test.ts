@@ -213,6 +213,20 @@ test('sendMany omits an array from a repeated request if an earlier one in it ha
   )
 })
 
+test('a long wait for a quota does not use up the patience for a restart', async () => {
+  const { node, client } = aNode()
+  await client.send(message(1))
+  const longPause = problem(429, 'over-quota')
+  longPause.headers.set('retry-after', '86400')
+  const faults = [longPause, problem(502, 'bad-gateway')]
+  node.fault = () => {
+    if (faults.length === 1) node.fault = undefined
+    return faults.shift()
+  }
+  await Array.fromAsync(client.sendMany([[message(2)]], { onOverQuota: () => undefined }))
+  assert.equal(node.accepted.length, 2)
+})
+
 test('an empty group does not end sendMany', async () => {
   const { client } = aNode()
   const groups = [[message(0)], [message(1)], [], [message(2)]]
