@@ -13,6 +13,24 @@ export default [
     killedBy: 'sendMany omits an array from a repeated request',
   },
   {
+    name: 'quota-uses-up-patience',
+    patch: {
+      file: 'client/writing/failures.ts',
+      from: ' = entry.stuckSinceMs = undefined',
+      to: ' = undefined',
+    },
+    killedBy: 'a long wait for a quota does not use up the patience for a restart',
+  },
+  {
+    name: 'denial-hides-quota',
+    patch: {
+      file: 'client/writing/failures.ts',
+      from: 'obstacleOf(errors))',
+      to: 'mostInformative(errors))',
+    },
+    killedBy: 'sendMany waits for the quota for a resend',
+  },
+  {
     name: 'acknowledgement-unchecked',
     patch: {
       file: 'client/writing/writer.ts',

@@ -10,6 +10,11 @@ import { fc } from '../../support/fast-check.ts'
 
 const problem = (status, code, detail = code) =>
   Response.json({ type: `urn:diseq:problem:${code}`, detail }, { status })
+const overQuota = (seconds) => {
+  const refusal = problem(429, 'over-quota')
+  refusal.headers.set('retry-after', `${seconds}`)
+  return refusal
+}
 /** A message's id is its timestamp. */
 const message = (timestamp, namespace = 'a', sizeBytes = 1) => ({
   namespace,
@@ -22,7 +27,7 @@ const outcomesOf = async (calls) =>
   )
 
 /** A node that takes `delay()` turns for a request. Its clock moves only while the client sleeps. */
-function aNode({ delay = () => 1 } = {}) {
+function aNode({ delay = () => 1, nodes = ['http://node'], busyTimeoutMs = 1e7 } = {}) {
   const node = {
     requests: [],
     accepted: [],
@@ -47,15 +52,12 @@ function aNode({ delay = () => 1 } = {}) {
     if (invalid >= 0 || ids.length === 0) return problem(422, 'invalid-namespace', `message ${invalid}`)
     if (messages.some(({ namespace }) => namespace === 'forbidden')) return problem(403, 'forbidden')
     if (messages.some(({ namespace }) => node.throttled.has(namespace))) return problem(503, 'pool-full')
-    if (node.accepted.length + messages.length > node.quota) {
-      const refusal = problem(429, 'over-quota')
-      refusal.headers.set('retry-after', '86400')
-      return refusal
-    }
+    if (node.accepted.length + messages.length > node.quota) return overQuota(86_400)
     node.accepted.push(...messages)
     return Response.json({ ids }, { status: 202 })
   }
   const fetch = async (url, { body }) => {
+    if (url.startsWith('http://denying')) return problem(403, 'forbidden')
     if (url.includes('/messages?')) node.started += 1
     for (let turns = delay(); turns > 0; turns--) await turn()
     if (url.endsWith('/status')) return Response.json({ finalHeight: node.polls === 0 ? 1 : 2 })
@@ -75,7 +77,7 @@ function aNode({ delay = () => 1 } = {}) {
   }
   return {
     node,
-    client: new Client({ nodes: ['http://node'], fetch, sleep, now: () => nowMs, busyTimeoutMs: 1e7 }),
+    client: new Client({ nodes, fetch, sleep, now: () => nowMs, busyTimeoutMs }),
   }
 }
 
@@ -214,17 +216,36 @@ test('sendMany omits an array from a repeated request if an earlier one in it ha
 })
 
 test('a long wait for a quota does not use up the patience for a restart', async () => {
-  const { node, client } = aNode()
+  const { node, client } = aNode({ busyTimeoutMs: 2_000 })
   await client.send(message(1))
-  const longPause = problem(429, 'over-quota')
-  longPause.headers.set('retry-after', '86400')
-  const faults = [longPause, problem(502, 'bad-gateway')]
+  let refusalCount = 0
   node.fault = () => {
-    if (faults.length === 1) node.fault = undefined
-    return faults.shift()
+    if (++refusalCount === 1) return overQuota(60)
+    if (refusalCount === 3) node.fault = undefined
+    throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } })
   }
-  await Array.fromAsync(client.sendMany([[message(2)]], { onOverQuota: () => undefined }))
+  await assert.doesNotReject(
+    Array.fromAsync(client.sendMany([[message(2)]], { onOverQuota: () => undefined })),
+  )
   assert.equal(node.accepted.length, 2)
+})
+
+test('sendMany waits for the quota for a resend, although another node denies access', async () => {
+  const { node, client } = aNode({ nodes: ['http://node', 'http://denying'], busyTimeoutMs: 2_000 })
+  node.slow.add('1')
+  let refusalCount = 0
+  async function* arrays() {
+    yield [message(1)]
+    while (node.accepted.length === 0) await turn()
+    node.fault = () => {
+      if (++refusalCount === 3) node.fault = undefined
+      return refusalCount === 1 ? problem(412, 'other-node') : overQuota(60)
+    }
+    yield [message(2)]
+  }
+  await assert.doesNotReject(Array.fromAsync(client.sendMany(arrays(), { onOverQuota: () => undefined })))
+  assert.equal(node.accepted.length, 2)
+  node.slow.clear()
 })
 
 test('an empty group does not end sendMany', async () => {
