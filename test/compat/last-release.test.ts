@@ -23,6 +23,8 @@ const patterns = [
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
   'full/cpu/{ledger-rules,private-data}',
   'full/{consumer,examples,interop,manual,outbox,position-file,process/temporary-network,python-package}',
+  // Follows the commands for a real chain in the guide to Ethereum.
+  'compat/foundry',
 ]
 /** Titles of tests in those files that are about operators or the project's own tools, not about programs. */
 const leftOut = [
@@ -98,8 +100,10 @@ describe("the last release, with today's packages", { skip }, () => {
       const hide = (text: string, title: string) => text.replace(`def ${title}`, `def skipped_${title}`)
       writeFileSync(path, notRunIn(pythonTests).reduce(hide, readFileSync(path, 'utf8')))
     }
-    const args = ['-B', '-m', 'unittest', 'discover', 'tests']
-    const { code, err } = await runProgram(t, env.PYTHON, args, { cwd: join(cwd, 'python'), env })
+    const python = (...args: string[]) => runProgram(t, env.PYTHON, args, { cwd: join(cwd, 'python'), env })
+    // Otherwise each program that the tests start compiles the package within its deadline.
+    await python('-m', 'compileall', '-q', 'diseq')
+    const { code, err } = await python('-B', '-m', 'unittest', 'discover', 'tests')
     const failures = err.split(/^(?:FAIL|ERROR): /m).slice(1)
     assertOnlyCorrected(pythonTests, failures)
     assert.ok(failures.length > 0 || code === 0, err)

@@ -227,6 +227,14 @@ const sending: readonly Correction[] = [
   },
   {
     changelog: "`close()`, `await using` and Python's `with` wait until what was sent is final",
+    // A fake node that withholds its acknowledgements stands for a network that has stopped.
+    edits: [
+      append(
+        python('test_async'),
+        'async def asyncTearDown(self) -> None:',
+        '\n        self.node.is_open.set()',
+      ),
+    ],
     skipped: { [pythonTests]: ['test_an_error_has_the_code_of_the_node'] },
   },
   {
@@ -347,6 +355,27 @@ const reading: readonly Correction[] = [
     changelog: 'The verdict now names its namespaces.',
     edits: [
       { file: 'docs/guides/audit-log.md', from: 'Z). Entries: 3.', to: 'Z to …) in "audit". Entries: 3.' },
+    ],
+  },
+  {
+    // The vectors are compared with the whole verdict, which has gained two fields.
+    changelog: 'Both verifiers name the namespace and the times that a proof of a range covers.',
+    edits: [
+      before(
+        'test/interop/vectors.py',
+        "            if not vector['valid'] or proven != vector['proves']:",
+        "if 'times' in proven: del proven['namespace'], proven['times']",
+      ),
+    ],
+  },
+  {
+    changelog: '`diseq-verify` refuses an option that is given twice with different values.',
+    edits: [
+      append(
+        cpu('audit'),
+        "['genesis', 'senders', 'checkpoint']",
+        ".filter((name) => !args.includes('--' + name))",
+      ),
     ],
   },
   {
