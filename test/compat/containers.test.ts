@@ -2,7 +2,7 @@
 // container engine with Compose, and the base image (from a registry, or made before).
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -180,6 +180,8 @@ test("the tarball's image runs a closed validator as the launch page says, and i
 
   engine('build', '--tag', 'diseq-test-tarball', '-f', join(installed, 'config/docker/Dockerfile'), installed)
   run('chown', ['-R', '1000:1000', home])
+  // Like /var/lib: root's commands refuse a home that its owner cannot reach.
+  chmodSync(scratch, 0o755)
   // Commands with --home look for the port on which the node listens, so the host must publish the same one.
   const port = await freePorts(1)
   const address = `127.0.0.1:${port}`

@@ -25,6 +25,7 @@ test('the rules load and are evaluated, every query of the dashboards has data, 
   const network = await aLocalNetwork(context)
   await setAccounts(network.testnet.nodes[0]?.home ?? '', {
     anonymousClients: { bytesPerDay: 1e12 },
+    anonymousPeers: {},
     accounts: { prometheus: { ...tokensOf('prometheus'), bytesPerDay: 0, read: 'all' } },
   })
   const query = await aPrometheus(context, network)
