@@ -33,8 +33,9 @@ export class Project {
       copyFileSync(library, join(folder, 'clock', 'libfaketime.so'))
       writeOffset(join(folder, 'clock', 'offset'), 0)
     }
-    // JSON is valid YAML.
-    writeFileSync(this.#override, JSON.stringify(this.#overrides(manifest, library !== undefined), null, 2))
+    // JSON is valid YAML. Compose merges the lists of its files, unless one has this tag.
+    const text = JSON.stringify(this.#overrides(manifest, library !== undefined), null, 2)
+    writeFileSync(this.#override, text.replaceAll('"ports": []', '"ports": !override []'))
   }
 
   containerOf(service: string): string {
@@ -57,6 +58,7 @@ export class Project {
     const service = (address: number, more: object = {}) => ({
       image,
       restart: 'no',
+      ports: [],
       networks: { default: { ipv4_address: `${this.prefix}.${address}` } },
       ...more,
     })
