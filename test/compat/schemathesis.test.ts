@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { patterns } from '../../src/api/schemas/patterns.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -27,7 +28,7 @@ test('replies to thousands of generated requests, good and bad, are as the descr
 
   const described = (await (await fetch(`${address}/openapi.json`)).json()) as Document
   const description = join(folder, 'openapi.json')
-  writeFileSync(description, JSON.stringify(withoutTuples(withoutStream(described))))
+  writeFileSync(description, JSON.stringify(withoutTuples(withNumbersAsText(withoutStream(described)))))
   const config = join(folder, 'schemathesis.toml')
   writeFileSync(config, configFor(state.id, state.height))
 
@@ -47,6 +48,16 @@ function withoutStream(document: Document): Document {
   const { '/v1/stream': stream, '/v1/live': live, ...paths } = document.paths
   assert.ok(stream !== undefined && live !== undefined)
   return { ...document, paths }
+}
+
+/** Numeric parameters are `int64` for generated clients, but a node validates their text, and so takes larger ones too.
+ *  schemathesis also reports a false failure for an integer in a path whose value the configuration sets. */
+function withNumbersAsText<T>(document: T): T {
+  return JSON.parse(JSON.stringify(document), (_key, value) => {
+    if (value?.in === undefined || value.schema?.format !== 'int64' || 'maximum' in value.schema) return value
+    const pattern = value.schema.minimum === 0 ? patterns.number : patterns.positive
+    return { ...value, schema: { type: 'string', pattern } }
+  }) as T
 }
 
 /** schemathesis reads the tuples of JSON schema 2020-12 like those of older drafts and refuses them. Our own tests
