@@ -289,10 +289,11 @@ class ReplicaCore:
     def _stop(self, error: BaseException | None = None) -> None:
         """Without an error, the replica or its client was closed, or it has applied its last block."""
         if not self._ends:
-            self._ends.append(end := (error or AbortedError('the replica was closed', code='aborted'), error is None))
-            # A program that exits without closing its replica has no fault to report.
-            if self._ends[0] is end and error and not isinstance(error, AbortedError):
+            # The log comes first, because a program may exit as soon as it sees the end. One that exits without
+            # closing its replica has no fault to report.
+            if error and not isinstance(error, AbortedError):
                 logging.getLogger('diseq').error('the replica has stopped: %s', error, exc_info=error)
+            self._ends.append((error or AbortedError('the replica was closed', code='aborted'), error is None))
 
     def _close_if_stopped(self, patience: float = 0) -> None:
         """If another thread is using the replica's connection, that one calls this again."""
