@@ -50,6 +50,8 @@ PATH=\${PATH#*:} exec install "$@"`,
 esac
 [ $unit != diseq ] || [ -e etc/systemd/system/diseq.service ] || exec diseq start
 set -ae
+# The units are always today's, whereas an earlier release's backup job expects its settings in the environment.
+[ $unit != diseq-backup ] || [ ! -e .release ] || . ./etc/diseq/backup.env
 script=$(sed -nE -e 's#([= -])/(var|etc)/#\\1\\2/#g' -e 's/^Environment=(.*)/export "\\1"/p' \\
   -e 's#^EnvironmentFile=-(.*(signer|backup).env)#[ ! -e \\1 ] || . ./\\1#p' \\
   -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)
