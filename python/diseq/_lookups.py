@@ -88,9 +88,9 @@ class Lookups:
         return [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, tuple)]
 
     async def first_kept_height(self) -> int:
-        """Of all nodes. One that fails may have every block."""
+        """Of the nodes that respond, unless they are too few to be believed."""
         histories = await self.histories(self._anchor.height)
-        return min(blocks.start for _, blocks in histories) if len(histories) == len(self._failover.nodes) else 1
+        return min(blocks.start for _, blocks in histories) if len(histories) >= self.witnesses_needed else 1
 
     @property
     def witnesses_needed(self) -> int:

@@ -117,16 +117,16 @@ class Watcher:
 
     async def _settle_unprovable(self, link: Link, entries: Sequence[QueueEntry], error: Error) -> None:
         """A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. They
-        are given up if no node has their blocks. Otherwise they are resent, which their `since` makes safe (CL8)."""
+        are given up if no node has their blocks. Otherwise they are resent, with the client's own `since` (CL8)."""
         claims = await self._lookups.at_link(link, [each for entry in entries for each in entry.open])
         if not (heights := {each: claims[each]['height'] for each in _ids_with(claims, 'final')}):
             raise error
         first_kept, pruned = await self._lookups.first_kept_height(), set[str]()
         for entry in entries:
             for each in filter(heights.__contains__, entry.open):
-                if each in entry.listed and heights[each] < entry.lowest_since:
-                    entry.earlier[each] = max(heights[each], 1)
-                if max(heights[each], entry.lowest_since) < first_kept:
+                # Only a duplicate can be below the entry's `since`.
+                lowest = heights[each] if each in entry.listed else max(heights[each], entry.lowest_since)
+                if lowest < first_kept:
                     pruned.add(each)
         link.is_doubted = link.is_doubted or bool(pruned)
         self._queue.lose(entries, dict.fromkeys(pruned, error))

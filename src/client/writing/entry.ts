@@ -87,8 +87,8 @@ export class Entry {
   /** The addresses that have refused it, and the time until which each has asked for a pause. */
   refusals: Map<string, ClientError> | undefined
   pauses: Map<string, number> | undefined
-  /** Whether a node has refused it after acknowledging it, so that another acknowledgement is no progress. */
-  isRevoked = false
+  /** The addresses that have refused it after acknowledging it, so that another acknowledgement of theirs is no progress. */
+  revokedBy: Set<string> | undefined
   /** How often a node has acknowledged it and then not known it. */
   lossCount = 0
   readonly #texts: readonly string[]
@@ -207,13 +207,6 @@ export class Entry {
     for (const [at, { height = Infinity }] of states)
       if (height < (this.retried?.get(at) ?? this.firstHeight)) before.push(at)
     if (before.length > 0) this.#finalBefore = union(this.#finalBefore, before)
-  }
-
-  /** Records a node's word that a message is in this block. Only a duplicate can be below the entry's `since`. */
-  noteEarlierCopy(at: number, height: number): void {
-    if (!this.states[at]?.isDuplicate || height >= this.since) return
-    this.retried ??= new Map()
-    this.retried.set(at, Math.max(height, 1))
   }
 
   /** Whether a node has the messages, and no request in flight can change `duplicates`. */

@@ -216,7 +216,8 @@ export class Link implements QueueReader {
 
   /** Takes back an entry that the node has acknowledged, and now reports as refused. */
   revoke(entry: Entry, error: ClientError): void {
-    entry.isRevoked = true
+    entry.revokedBy ??= new Set()
+    entry.revokedBy.add(this.node)
     if (this.held.delete(entry)) this.due.add(entry)
     this.refuse([entry], error)
     this.writerBell.ring()

@@ -147,7 +147,8 @@ export class Queue {
     }
     // A node also refuses the resend of a split group, whose messages are final.
     const mayBeSplit = error instanceof ClientError && error.problemCode === 'not-a-group'
-    caller.reject(withOutcome(error, { ids, index, mayBecomeFinal: entry.copies > 0 || mayBeSplit }))
+    const mayBecomeFinal = entry.copies > 0 || entry.earlierSince < Infinity || mayBeSplit
+    caller.reject(withOutcome(error, { ids, index, mayBecomeFinal }))
     if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
   }
 

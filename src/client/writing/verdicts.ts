@@ -76,7 +76,7 @@ export async function confirmed(
 }
 
 /** A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove. They are given
- *  up if no node has their blocks. Otherwise they are resent, which their `since` makes safe (protocol CL8).
+ *  up if no node has their blocks. Otherwise they are resent, with the `since` that the client knows itself (protocol CL8).
  *  @throws the error, if it has another cause. */
 export async function settleUnprovable(
   link: Link,
@@ -91,15 +91,16 @@ export async function settleUnprovable(
   )
   if (heights.size === 0) throw error
   const histories = await historiesOf(context, anchor.height)
-  const hasHeardAll = histories.length === new Set(context.nodes).size
-  const firstKept = hasHeardAll ? Math.min(...histories.map(({ firstHeight = 1 }) => firstHeight)) : 1
+  const firstHeights = histories.map(({ firstHeight = 1 }) => firstHeight)
+  const firstKept = histories.length >= witnessesNeeded(context) ? Math.min(...firstHeights) : 1
   for (const { entry, indexes } of parts) {
     const pruned: number[] = []
     for (const at of indexes) {
       const height = heights.get(entry.ids[at] as MessageId)
       if (height === undefined) continue
-      entry.noteEarlierCopy(at, height)
-      if (Math.max(height, entry.since) < firstKept) pruned.push(at)
+      // Only a duplicate can be below the entry's `since`.
+      const lowest = entry.states[at]?.isDuplicate ? height : Math.max(height, entry.since)
+      if (lowest < firstKept) pruned.push(at)
       else link.revoke(entry, error)
     }
     if (pruned.length === 0) continue

@@ -221,7 +221,7 @@ function onAcknowledged(link: Link, parts: readonly Part[], reply: Reply, listed
   link.watermark = watermarkOf(reply)
   for (const [at, { entry }] of parts.entries()) {
     entry.endAcknowledged(listed[at] ?? [])
-    if (!entry.isRevoked) entry.stuckSinceMs = undefined
+    if (!entry.revokedBy?.has(link.node)) entry.stuckSinceMs = undefined
     entry.refusals?.delete(link.node)
     if (anchor.sets !== undefined && !entry.isAcknowledged && entry.repeats.length > 0) link.isDoubted = true
     if (link.due.delete(entry)) link.held.set(entry, reply.ticket ?? Infinity)
