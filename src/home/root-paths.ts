@@ -2,6 +2,7 @@
 // put another directory in its place after any check.
 import { lstatSync, readlinkSync, type Stats } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
+import { behindLinks } from '../storage/whole-file.ts'
 import { quietly } from '../util/quietly.ts'
 import { HomeError } from './home-error.ts'
 
@@ -50,6 +51,12 @@ export function requireRootsPath(
   }
   if (limitedTo === 0 && last?.stats !== undefined && isShared(last.stats))
     throw refusal(`other users can write to ${last.path}; run "chmod go-w" on it, or`)
+}
+
+/** For a file that is replaced, and has its lock and its temporary copies beside it. @throws HomeError */
+export function requireRootsFile(path: string, option: string): void {
+  const remedy = `let ${option} name a file in a directory of root's, or run this as another user`
+  for (const each of [path, dirname(behindLinks(path))]) requireRootsPath(each, { remedy })
 }
 
 /** An ACL that lets a user write sets the group's bit. */

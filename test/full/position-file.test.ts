@@ -1,6 +1,6 @@
 // `follow --cursor >> FILE` in real processes, of the CLI and of Python: full disks, kills, and two readers at once.
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { ChainNode, serverOf } from '../support/chain-node.ts'
@@ -73,6 +73,17 @@ for (const name of Object.keys(programs))
       rmSync(cursor)
       await spawn(t, successor, own).waitForOutput(/"progress"/)
       assert.match((await append(name)).err, /is in use by another reader/)
+    })
+
+    const skip = process.geteuid?.() !== 0 && 'needs root'
+    it('root refuses a cursor file where another user could plant a symlink', { skip }, async (t) => {
+      const { folder, cursor, append } = aFolder(t)
+      chmodSync(folder, 0o1777)
+      assert.match((await append(name)).err, /a directory of root's/)
+      chmodSync(folder, 0o755)
+      chownSync(folder, 900, 900)
+      assert.match((await append(name)).err, /run this as another user/)
+      assert.equal(existsSync(cursor), false)
     })
 
     it('a reader stops if a process without the lock changes its cursor file', async (t) => {

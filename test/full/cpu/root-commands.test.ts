@@ -611,12 +611,18 @@ test("root refuses its own home or backup in another user's directory", { skip }
   renameSync(join(folder, 'net/node1'), own)
   await succeeds('backup', copy, '--home', own)
   symlinkSync(own, join(ofRoot, 'link'))
+  symlinkSync(join(other, 'checkpoint'), join(ofRoot, 'checkpoint'))
+  writeFileSync(join(other, 'rows.txt'), 'row\n')
+  const client = ['--genesis', join(folder, 'net/genesis.json'), '--node', `http://127.0.0.1:${baseHttpPort}`]
   const commands = [
     ['keys', '--home', own],
     ['keys', '--home', join(ofRoot, 'link')],
     ['restore', copy, '--home', join(folder, 'new')],
     ['backup', copy, '--home', home],
     ['debug', 'dump', '--output', join(other, 'dump'), '--home', home],
+    ['follow', '--cursor', join(other, 'cursor'), ...client],
+    ['follow', '--checkpoint', join(ofRoot, 'checkpoint'), ...client],
+    ['import', join(other, 'rows.txt'), ...client],
   ]
   lchownSync(other, uid + 1, uid + 1)
   for (const args of commands) await refuses(/the user 901 owns \S+other, and could redirect root/, ...args)

@@ -1,6 +1,7 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
 import { readFileSync, statSync } from 'node:fs'
+import { requireRootsFile } from '../../../home/root-paths.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { type Trust, type TrustedBlock, trustCheckpoint } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
@@ -77,8 +78,9 @@ export class PositionFile {
     this.#content = contentOf(path)
   }
 
-  /** Call before reading the file. @throws Failure if another reader uses it. */
+  /** Call before reading the file. @throws Failure if another reader uses it. @throws HomeError */
   static async open(path: string | undefined, terminal: Terminal): Promise<PositionFile> {
+    if (path !== undefined) requireRootsFile(path, '--cursor or --checkpoint')
     if (path === undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false)
       return new PositionFile(path, terminal)
     // Imported late, so that other readers do not load LevelDB.

@@ -1,5 +1,6 @@
 // The state file of an import: all that a later run needs to make the very same messages again.
 import { createHash, type Hash } from 'node:crypto'
+import { requireRootsFile } from '../../../home/root-paths.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
@@ -65,6 +66,7 @@ export class StateFile {
 
   /** @throws Failure if another import uses the file, or if that cannot be ruled out. */
   static async open(path: string): Promise<StateFile> {
+    requireRootsFile(path, '--state')
     const unlock = await lockPosition(path).catch((error: unknown) => {
       throw error instanceof Failure ? new Failure(`${path} is in use by another import`) : error
     })
