@@ -3,7 +3,7 @@
 import { batchOverheadBytes, minMessageBytes } from '../codec/index.ts'
 import type { ProtocolLimits } from '../types/index.ts'
 import { type CutData, cutBlob, lastMessageBytes, lastNamespaceOf, splitBlob } from './cut-blobs.ts'
-import { overSizeLimit, RpcError } from './errors.ts'
+import { finalFailure, overSizeLimit } from './errors.ts'
 import { maxBlobBytes } from './large-blobs.ts'
 
 interface Blob {
@@ -33,11 +33,11 @@ export function isSplit({ pieces }: CutData): boolean {
 export function cutAll(blobs: readonly Blob[], limits: ProtocolLimits): Cut[] {
   const cuts = blobs.map((blob) => {
     const cut = blob.data.length > maxBlobBytes ? undefined : cutBlob(blob.data, limits)
-    if (cut === undefined) throw new RpcError(overSizeLimit)
+    if (cut === undefined) throw finalFailure(overSizeLimit)
     return { blob, ...cut }
   })
   const smallBytes = cuts.reduce((sum, cut) => sum + (isSplit(cut) ? 0 : cut.rest.length), 0)
-  if (smallBytes > limits.maxBatchBytes) throw new RpcError(overSizeLimit)
+  if (smallBytes > limits.maxBatchBytes) throw finalFailure(overSizeLimit)
   return cuts
 }
 
@@ -57,7 +57,7 @@ export function fitGroup(cuts: readonly Cut[], { limits, hasEras, maySplit }: Ro
     sizeBytes -= savedBytes
   }
   const count = fitted.length + fitted.filter(isSplit).length
-  if (sizeBytes > limits.maxBatchBytes || count > limits.maxBatchMessages) throw new RpcError(overSizeLimit)
+  if (sizeBytes > limits.maxBatchBytes || count > limits.maxBatchMessages) throw finalFailure(overSizeLimit)
   return fitted
 }
 

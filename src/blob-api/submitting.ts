@@ -93,7 +93,7 @@ export class BlobSubmissions {
     if (items.length === 0) throw new RpcError(noBlobs)
     const { maxBatchMessages } = this.#ports.limits()
     if (items.length > maxBatchMessages)
-      throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
+      throw finalFailure(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
     const submit = (attempt: Attempt, persist?: () => Promise<void>) =>
       this.#attempt(wholes, { ...client, ...attempt, persist }, options)
@@ -246,7 +246,7 @@ export class BlobSubmissions {
           return { id, height: state.height, index: state.index }
         })
       }
-      if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
+      if (submission.code === 'too-large') throw finalFailure(overSizeLimit)
       if (submission.code === 'not-a-group' || submission.code === 'pruned')
         throw finalFailure(`some of the blobs may be final already: ${submission.reason}`)
       const isFull = submission.code === 'pool-full'

@@ -346,6 +346,19 @@ test('a retry after a timeout is the same message at another node', async (t) =>
   assert.notDeepEqual(later, retry)
 })
 
+test("a retry that exceeds the chain's limits says so, because no node has taken its first attempt", async (t) => {
+  const { first, second, client } = await aProxy(t)
+  const submit = () => client.call('blob.Submit', [blobOf(rollup, 'a'), blobOf(rollup, 'b')], null)
+  const received = first.chain.nextSubmission()
+  const inDoubt = assert.rejects(submit(), /timed out waiting for tx/)
+  await received
+  await first.stop()
+  await inDoubt
+  const limits = second.chain.limits()
+  t.mock.method(second.chain, 'limits', () => ({ ...limits, maxBatchMessages: 1 }))
+  await assert.rejects(submit(), /blob: over size limit/)
+})
+
 test('a retry after a crash of the proxy is the same message, and a later equal call a new one', async (t) => {
   const { chain, url } = await aNode(t)
   const address = `127.0.0.1:${await freePorts(1)}`

@@ -6,6 +6,8 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { tokenPrefix } from '../../accounts/index.ts'
 import { BlobServer, blobRequestBytes, ProxyMethods, Upstreams } from '../../blob-api/index.ts'
 import { formatHostPort, type HostPort, type NodeConfig } from '../../home/config.ts'
+import { claimDirectory } from '../../home/owner.ts'
+import { requireRootsPath } from '../../home/root-paths.ts'
 import { plainValue } from '../../home/text.ts'
 import { BlobCallFile } from '../../node/blob-call-file.ts'
 import { createLogger } from '../../node/log.ts'
@@ -47,18 +49,19 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
     throw new UsageError(`--upstream: ${conflict.join(' and ')} belong to different chains`)
   const credentials = () => upstream.flatMap((url) => authorizationOf(url) ?? [])
   // With a port of the system's choice, no retry can reach a later process.
-  const calls =
-    listen.port === 0 ? undefined : await BlobCallFile.open(callsPathOf(listen, terminal.env), log)
-  const server = new BlobServer(new ProxyMethods(upstreams, log, credentials, calls), {
-    maxBodyBytes: blobRequestBytes,
-    maxConnections,
-    corsOrigins: [],
-    // It has no option for a reverse proxy. A web page's POST or WebSocket names its origin, and is refused for that.
-    checkHost: 'off',
-    onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
-  })
+  const callsPath = listen.port === 0 ? undefined : callsPathOf(listen, terminal.env)
   try {
     await upstreams.start()
+    // Read last, because a proxy that is still stopping may change the file until it frees the address.
+    const calls = callsPath === undefined ? undefined : await BlobCallFile.open(callsPath, log)
+    const server = new BlobServer(new ProxyMethods(upstreams, log, credentials, calls), {
+      maxBodyBytes: blobRequestBytes,
+      maxConnections,
+      corsOrigins: [],
+      // It has no option for a reverse proxy. A web page's POST or WebSocket names its origin, and is refused for that.
+      checkHost: 'off',
+      onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
+    })
     const bound = await server.listen(listen)
     const { signal } = terminal.untilStopped({ isService: true })
     const address = `http://${formatHostPort(bound)}`
@@ -79,6 +82,8 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
 function callsPathOf({ host, port }: HostPort, env: Context['terminal']['env']): string {
   try {
     const directory = join(env.XDG_STATE_HOME || join(homedir(), '.local/state'), 'diseq')
+    claimDirectory(directory)
+    requireRootsPath(directory, { remedy: 'run it as another user' })
     makeFolderSync(directory, 0o700)
     accessSync(directory, constants.W_OK)
     return join(directory, `blob-calls-${encodeURIComponent(host)}-${port}`)
