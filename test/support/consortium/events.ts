@@ -50,6 +50,7 @@ export const events = {
     const restoring = consortium.stepsOf('A lost server', cast)
     for (const step of restoring.slice(0, indexOf(restoring, 'service install')))
       await consortium.manual.take({ ...step, who: ['thief'] })
+    await thief.type('diseq access confirm')
     await thief.type('diseq start')
     await waitFor('another company has an alarm', async () => {
       const { alarms = [] } = await consortium.server(cast.anna).status()
