@@ -70,7 +70,7 @@ describe('peer selection', { concurrency: true }, () => {
     assert.equal(anna.handler.lines.filter((line) => line.includes('refused a peer')).length, 1)
   })
 
-  test('followers become permissioned when their host does, and keep a host whose address has no id', async (t) => {
+  test('followers become permissioned when their host does, even one whose address has no id', async (t) => {
     const accounts = new Accounts()
     const inheritance = { saved: false, save: () => undefined }
     const anna = await start(t, 0, { accounts, isPermissionedByAccounts: true, allowlist: [idOf(2)] })
@@ -81,10 +81,23 @@ describe('peer selection', { concurrency: true }, () => {
     await untilPeers(follower, [2, 4])
     accounts.replace(closed)
     await untilLogged(outsider, `ask its operator to put ${idOf(4)} on the allowlist`)
-    await untilPeers(follower, [2])
-    await follower.network.stop()
-    const restarted = await start(t, 3, { inheritance: { ...inheritance, saved: true }, bootstrap: bare })
-    await untilGossipReaches(restarted, anna)
+    await untilLogged(follower, 'list its followers, and each host that is not a validator')
+    await untilPeers(follower, [])
+    follower.network.updateAccess([idOf(2)])
+    await untilGossipReaches(follower, anna)
+  })
+
+  test('a follower that has reopened is permissioned again once the last validator is', async (t) => {
+    const accounts = new Accounts()
+    const allowlist = [idOf(2)]
+    const anna = await start(t, 0, { isPermissioned: true, allowlist })
+    const ben = await start(t, 1, { accounts, isPermissionedByAccounts: true, allowlist })
+    const inheritance = { saved: true, save: () => undefined }
+    const follower = await start(t, 2, { inheritance, bootstrap: addressesOf(anna, ben) })
+    await untilLogged(follower, 'admits any peer again')
+    await untilPeers(ben, [2])
+    accounts.replace(closed)
+    await untilLogged(follower, 'this node is now permissioned')
   })
 
   test('a permissioned node dials a peer only while the validator set names it', async (t) => {

@@ -204,7 +204,7 @@ export default [
   },
   {
     name: 'follower-opens-permissioned-host',
-    patch: { file: 'network/peers/access.ts', from: 'sources.includes(false)', to: 'false' },
+    patch: { file: 'network/peers/access.ts', from: '.some(says(true))', to: '.some(() => false)' },
     killedBy: 'a follower is permissioned while its host is',
   },
   {

@@ -71,31 +71,26 @@ function anInheritor(hosts: readonly PeerId[], policy = {}, saved = false) {
 
 test('a follower is permissioned while its host is, unless it reaches an open validator', () => {
   const { meet } = anInheritor([a, c])
-  assert.deepEqual([meet([]), meet([outsider]), meet([], [a]), meet([b], [c])], [false, false, false, false])
-  assert.deepEqual([meet([a], [c]), meet([]), meet([], [outsider])], [true, true, true])
-  assert.deepEqual([meet([a], [b]), meet([c]), meet([], [c]), meet([b])], [false, true, false, true])
+  assert.deepEqual([meet([]), meet([outsider]), meet([], [a]), meet([c], [b])], [false, false, false, false])
+  assert.deepEqual([meet([c]), meet([]), meet([], [outsider])], [true, true, true])
+  assert.equal(meet([], [c]), true, 'an open host may have its blocks from this node')
+  assert.deepEqual([meet([a], [b]), meet([b], [c])], [false, true], 'an open host hides no validator')
   assert.equal(anInheritor([a], {}, true).meet([]), true, 'after a restart')
 })
 
-test('no peer makes a validator permissioned, and no validator its own sentry', () => {
+test('a sentry is permissioned like its validator, and no peer makes a validator permissioned', () => {
+  assert.equal(anInheritor([c], { privatePeerIds: [a] }).meet([a], [c]), true)
+  assert.equal(anInheritor([c], { privatePeerIds: [a] }).meet([c], [a]), false)
   assert.equal(anInheritor([b], { self: a }).meet([b]), false)
   assert.equal(
     anInheritor([b], { self: a }, true).meet([b]),
     true,
     'it has joined as a permissioned follower',
   )
-  assert.equal(anInheritor([c], { privatePeerIds: [a] }).meet([a]), false)
 })
 
-test('a follower that has inherited its permissioning keeps its hosts, but no former validator', () => {
-  const { sets, clock, access, allowed } = anInheritor([a, c], {}, true)
-  assert.deepEqual(allowed(), [a, b, c])
-  for (const height of [1, 2]) sets.advance(height, setOf(1, [0, 1]))
-  clock.ms *= 2
-  assert.deepEqual(allowed(), [b, c])
-  access.update([`${c}@${a}`])
-  assert.deepEqual(allowed(), [b])
-  assert.deepEqual(anInheritor([c], { isPermissioned: true }, true).allowed(), [a, b])
+test('a bootstrap peer has no access to a follower that has inherited its permissioning', () => {
+  assert.deepEqual(anInheritor([a, c], {}, true).allowed(), [a, b])
 })
 
 test('every list allows a peer and makes it trusted; a delegation allows nobody', () => {
