@@ -17,6 +17,8 @@ RUN ln -s /app/dist/cli/main.js /usr/local/bin/diseq \
     && install -d -o node -g node -m 0700 /data
 ENV NODE_ENV=production \
     DISEQ_HOME=/data \
+    # The blob proxy's open calls must outlast the container too.
+    XDG_STATE_HOME=/data \
     DISEQ_HTTP=0.0.0.0:8080 \
     DISEQ_LOG_FORMAT=json \
     # The same settings as in src/cli/node-process.ts.

@@ -3,7 +3,7 @@
 import { batchOverheadBytes, minMessageBytes } from '../codec/index.ts'
 import type { ProtocolLimits } from '../types/index.ts'
 import { type CutData, cutBlob, lastMessageBytes, lastNamespaceOf, splitBlob } from './cut-blobs.ts'
-import { finalFailure, overSizeLimit } from './errors.ts'
+import { finalFailure, overSizeLimit, RpcError } from './errors.ts'
 import { maxBlobBytes } from './large-blobs.ts'
 
 interface Blob {
@@ -57,8 +57,11 @@ export function fitGroup(cuts: readonly Cut[], { limits, hasEras, maySplit }: Ro
     sizeBytes -= savedBytes
   }
   const count = fitted.length + fitted.filter(isSplit).length
-  if (sizeBytes > limits.maxBatchBytes || count > limits.maxBatchMessages) throw finalFailure(overSizeLimit)
-  return fitted
+  if (sizeBytes <= limits.maxBatchBytes && count <= limits.maxBatchMessages) return fitted
+  // The caller may have more rights at another node.
+  throw cuts.every(({ blob }) => maySplit(blob.namespace))
+    ? finalFailure(overSizeLimit)
+    : new RpcError(overSizeLimit)
 }
 
 /** Groups the split blobs into steps, whose pieces are sent together. Each step takes at least a block, so blobs

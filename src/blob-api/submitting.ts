@@ -93,14 +93,26 @@ export class BlobSubmissions {
     if (items.length === 0) throw new RpcError(noBlobs)
     const { maxBatchMessages } = this.#ports.limits()
     if (items.length > maxBatchMessages)
-      throw finalFailure(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
+      throw this.#credible(
+        finalFailure(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`),
+      )
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
     const submit = (attempt: Attempt, persist?: () => Promise<void>) =>
-      this.#attempt(wholes, { ...client, ...attempt, persist }, options)
+      this.#attempt(wholes, { ...client, ...attempt, persist }, options).catch((error: unknown) => {
+        throw this.#credible(error)
+      })
     const given = attemptOf(options)
     if (given !== undefined) return submit(given)
     const nextHeight = this.#ports.tipHeight() + 1
     return this.#retries.run({ address: client.address, blobs: items, nextHeight }, submit)
+  }
+
+  /** A node that is not ready may lack the block that has raised the limits, so its refusal for size is not final. */
+  #credible(error: unknown): unknown {
+    const isOverSize = error instanceof RpcError && error.message.startsWith(overSizeLimit)
+    return isOverSize && isFinal(error) && !this.#ports.readiness().isReady
+      ? new RpcError(error.message)
+      : error
   }
 
   async #attempt(

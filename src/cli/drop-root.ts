@@ -92,7 +92,6 @@ export async function prepareOutput(directory: string): Promise<void> {
     if (canInterfere(directory, pending.owner)) await dropRoot()
     else pending.chosen.push(directory)
   }
-  if (process.geteuid?.() !== 0) return
   claimDirectory(directory)
   requireRootsPath(directory, { remedy: "choose a directory of root's or of the home's owner" })
 }

@@ -172,6 +172,7 @@ const nobody = { uid: 65_534, gid: 65_534 }
 
 /** Creates the top of a missing directory in one such as /tmp, so that no other user can take its name. */
 export function claimDirectory(path: string, user: Owner = nobody): void {
+  if (process.geteuid?.() !== 0) return
   const top = [...parentsOf(resolve(path)), resolve(path)].find((each) => !quietly(() => lstatSync(each)))
   if (top === undefined || canExchange(dirname(top), user)) return
   const { uid, mode } = statSync(dirname(top))

@@ -346,7 +346,7 @@ test('a retry after a timeout is the same message at another node', async (t) =>
   assert.notDeepEqual(later, retry)
 })
 
-test("a retry that exceeds the chain's limits says so, because no node has taken its first attempt", async (t) => {
+test("a retry that exceeds the chain's limits says so, unless the node may not know them", async (t) => {
   const { first, second, client } = await aProxy(t)
   const submit = () => client.call('blob.Submit', [blobOf(rollup, 'a'), blobOf(rollup, 'b')], null)
   const received = first.chain.nextSubmission()
@@ -356,6 +356,9 @@ test("a retry that exceeds the chain's limits says so, because no node has taken
   await inDoubt
   const limits = second.chain.limits()
   t.mock.method(second.chain, 'limits', () => ({ ...limits, maxBatchMessages: 1 }))
+  second.chain.ready = { isReady: false, code: 'catching-up', reason: 'it may lack a raise of the limits' }
+  await assert.rejects(submit(), /timed out waiting for tx/)
+  second.chain.ready = { isReady: true }
   await assert.rejects(submit(), /blob: over size limit/)
 })
 
