@@ -613,15 +613,15 @@ test("root refuses its own home or backup in another user's directory", { skip }
   symlinkSync(own, join(ofRoot, 'link'))
   symlinkSync(join(other, 'checkpoint'), join(ofRoot, 'checkpoint'))
   writeFileSync(join(other, 'rows.txt'), 'row\n')
-  const client = ['--genesis', join(folder, 'net/genesis.json'), '--node', `http://127.0.0.1:${baseHttpPort}`]
+  const client = ['--genesis', join(own, 'genesis.json'), '--node', `http://127.0.0.1:${baseHttpPort}`]
   const commands = [
     ['keys', '--home', own],
     ['keys', '--home', join(ofRoot, 'link')],
     ['restore', copy, '--home', join(folder, 'new')],
     ['backup', copy, '--home', home],
     ['debug', 'dump', '--output', join(other, 'dump'), '--home', home],
-    ['follow', '--cursor', join(other, 'cursor'), ...client],
-    ['follow', '--checkpoint', join(ofRoot, 'checkpoint'), ...client],
+    ['follow', '--light', '--namespace', 'log', '--cursor', join(other, 'cursor'), ...client],
+    ['follow', '--light', '--checkpoint', join(ofRoot, 'checkpoint'), ...client],
     ['import', join(other, 'rows.txt'), ...client],
   ]
   lchownSync(other, uid + 1, uid + 1)
