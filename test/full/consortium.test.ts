@@ -139,6 +139,9 @@ test('a consortium gets through its first year, and nobody else gets in', {
       "echo 'blobApi: 127.0.0.1:26658' >> /var/lib/diseq/config.yaml\nsystemctl restart diseq",
     )
     await server.type('diseq status --home /var/lib/diseq', 'voting key signing')
+    // An inbox needs a quorum that keeps all history. A company that joins from a pruned copy is the second that prunes.
+    const statuses = await Promise.all(consortium.members.map((name) => consortium.server(name).status()))
+    const canAttestInbox = statuses.filter(({ history = 'all' }) => history !== 'all').length <= 1
     for (const name of [
       'client-guide',
       'python',
@@ -146,7 +149,7 @@ test('a consortium gets through its first year, and nobody else gets in', {
       'signed-messages',
       'sealed-messages',
       'audit-log',
-      'ethereum',
+      ...(canAttestInbox ? ['ethereum'] : []),
       'rollups',
     ])
       await guide(`docs/guides/${name}.md`)
