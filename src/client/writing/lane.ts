@@ -1,6 +1,6 @@
 // A lane keeps one link open while the queue has entries. This is the client's only recovery: whatever goes wrong ends the
 // link, and the next one starts at the head of the queue. A client has several lanes only with `fanout` or `isSpread`.
-import { Attempts } from '../core/attempts.ts'
+import { Attempts, workAround } from '../core/attempts.ts'
 import { Busy, Cancelled, ClientError, isPruned, NoValidator } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
 import type { OneNode } from '../core/options.ts'
@@ -236,7 +236,9 @@ export class Lane {
       return undefined
     }
     this.#isSearching = true
-    const search = firstAnswer({ ...context, nodes, signal: link.signal }, shake, { startAt: 0 })
+    // Nothing is thrown if the search fails, so each failure needs a report.
+    const onFailure = (error: ClientError) => workAround(context, error)
+    const search = firstAnswer({ ...context, nodes, signal: link.signal }, shake, { startAt: 0, onFailure })
     const { answer } = (await search.catch(() => undefined)) ?? {}
     this.#isSearching = false
     if (link !== this.link || !this.#isStalled(link)) return

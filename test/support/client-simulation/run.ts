@@ -68,6 +68,8 @@ async function play(cast: Cast): Promise<number> {
   runAs(reader.plan.name, () => reader.stop())
   await reading
   await runAs(outside, () => writer.program.checkAtRest())
+  // A handshake may outlast the last call, and reports its failure when it ends.
+  writer.program.closeClient()
   checkStored(writer, world)
   checkPositions(writer, world)
   checkOrder(writer, scenario, world)

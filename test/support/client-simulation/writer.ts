@@ -49,7 +49,6 @@ export class Writer {
     const probe = { atMs: 0, kind: 'send', namespace: 'a', count: 1, isFinalAwaited: true } as const
     while (!(await this.#take(probe))) await clock.sleep(500)
     await Promise.all(steps)
-    this.program.closeClient()
     this.isDone = true
   }
 
