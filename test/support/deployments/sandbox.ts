@@ -1,7 +1,7 @@
 // A machine with Kubernetes or Docker (.ci/cluster), on which an operator types the manual's commands.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { chmodSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { missingLines } from '../manual/output.ts'
 import { root, stepsOf } from '../manual/steps.ts'
@@ -47,6 +47,8 @@ export class Sandbox {
   private constructor(scope: TestScope) {
     this.#scope = scope
     this.#work = tempDir(scope)
+    // Root's commands work as the container's user, who must be able to reach its home.
+    chmodSync(this.#work, 0o711)
     this.folder = join(this.#work, 'operator')
     mkdirSync(this.folder)
   }
