@@ -46,7 +46,8 @@ test('a node says what became of each message: pending, then final, expired or r
   assert(genesis.ok)
   const trust = genesis.value
   const [first = '', ...others] = network.addresses
-  const alone = new Client({ nodes: [first] })
+  // A node that is cut off could not tell a repeat from a new message.
+  const alone = new Client({ nodes: [first], repeatsAreRetries: true })
   const rest = new Client({ nodes: others })
   const text = (data: string): OutgoingMessage => ({ data: new TextEncoder().encode(data) })
   const { height: finalHeight } = await network.finalize('before')
