@@ -3,12 +3,8 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
-    name: 'busy-node-has-its-own-deadline',
-    patch: {
-      file: 'client/core/requests.ts',
-      from: 'return retry(context, onLiveConnection,',
-      to: 'return retry({ ...context, signal: undefined, deadline: undefined }, onLiveConnection,',
-    },
+    name: 'send-outlasts-its-timeout',
+    patch: { file: 'client/writing/sender.ts', from: 'leaveAfter(timeoutMs)', to: '' },
     killedBy: 'simulated calls end by their deadlines while a node is not ready',
   },
   {
@@ -19,11 +15,6 @@ export default [
       to: 'return',
     },
     killedBy: 'a simulated client replaces a dead HTTP/2 connection',
-  },
-  {
-    name: 'other-chain-is-reported-for-each-status',
-    patch: { file: 'client/core/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
-    killedBy: 'a simulated client reports a node of another chain once, whatever it was asked',
   },
   {
     name: 'idle-stream-keeps-probing',

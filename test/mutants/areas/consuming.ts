@@ -51,8 +51,27 @@ export default [
   },
   {
     name: 'writer-gives-up-at-restart',
-    patch: { file: 'client/core/retries.ts', from: 'isDown(error) &&', to: 'false &&' },
+    patch: { file: 'client/writing/failures.ts', from: 'mayRestart && isDown(error)', to: 'false' },
     killedBy: 'a writer outlasts a restart of its only node',
+  },
+  {
+    name: 'expiry-gives-up-at-restart',
+    patch: { file: 'client/core/retries.ts', from: 'isDown(error) &&', to: 'false &&' },
+    killedBy: 'expiry outlasts a restart of its node',
+  },
+  {
+    name: 'busy-node-has-its-own-deadline',
+    patch: {
+      file: 'client/core/requests.ts',
+      from: 'return retry(context, onLiveConnection,',
+      to: 'return retry({ ...context, signal: undefined, deadline: undefined }, onLiveConnection,',
+    },
+    killedBy: 'a wait ends at its deadline, although a busy node',
+  },
+  {
+    name: 'other-chain-is-reported-for-each-status',
+    patch: { file: 'client/core/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
+    killedBy: 'a node of another chain is reported once, whatever the status',
   },
   {
     name: 'read-ends-at-lagging-node',

@@ -42,10 +42,19 @@ export default [
   {
     name: 'last-failure-decides-a-retry',
     patch: {
+      file: 'client/writing/failures.ts',
+      from: 'errors.some((error) => isTransient(error)',
+      to: 'errors.slice(-1).some((error) => isTransient(error)',
+    },
+    killedBy: 'a client outlasts a restart of its node, although a further node',
+  },
+  {
+    name: 'worst-failure-decides-a-retry',
+    patch: {
       file: 'client/core/retries.ts',
       from: 'const all = failuresOf(result)',
       to: 'const all = [result]',
     },
-    killedBy: 'a client outlasts a restart of its node, although a further node',
+    killedBy: 'expiry outlasts a restart of its node',
   },
 ] satisfies Mutant[]

@@ -200,7 +200,7 @@ export default [
   },
   {
     name: 'stalled-disk-holds-writers',
-    patch: { file: 'node/health/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '' },
+    patch: { file: 'node/health/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '() => {}' },
     killedBy: 'a stall ends the submissions that wait',
   },
   {

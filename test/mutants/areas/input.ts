@@ -5,7 +5,7 @@ export default [
   {
     name: 'body-pieces-never-joined',
     patch: { file: 'util/byte-collector.ts', from: 'count * pieceOverheadBytes + ', to: '' },
-    killedBy: 'a request to the blob API in one-byte chunks costs little more than its bytes',
+    killedBy: 'a collector joins one-byte pieces',
   },
   {
     name: 'span-jumps-ignore-max-bytes',

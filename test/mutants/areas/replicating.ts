@@ -34,8 +34,21 @@ export default [
   },
   {
     name: 'rollback-and-begin-unnoticed',
-    patch: { file: 'client/sqlite/store.ts', from: ' && Number(count) === entries.length', to: '' },
+    patch: [
+      { file: 'client/sqlite/store.ts', from: 'this.#requireAllWritten(after, entries)', to: '' },
+      { file: 'client/sqlite/strict.ts', from: "this.#sql.db.exec('RELEASE diseq_guard')", to: '' },
+    ],
     killedBy: 'a transaction that apply replaces with another',
+  },
+  {
+    name: 'commit-and-begin-unnoticed',
+    patch: { file: 'client/sqlite/strict.ts', from: "this.#sql.db.exec('RELEASE diseq_guard')", to: '' },
+    killedBy: 'a transaction that apply replaces with another',
+  },
+  {
+    name: 'rollback-of-earlier-outcomes-unnoticed',
+    patch: { file: 'client/sqlite/store.ts', from: ' && Number(count) === entries.length', to: '' },
+    killedBy: 'a rollback to the savepoint of an earlier message',
   },
   {
     name: 'far-expiry-signed',

@@ -42,7 +42,7 @@ export default [
   {
     name: 'call-overtakes-paused-one',
     patch: { file: 'client/writing/link.ts', from: 'for (const key of entry.keys) blocked.add(key)', to: '' },
-    killedBy: 'a throttled namespace holds up no other',
+    killedBy: 'a call does not overtake a paused one of its namespace',
   },
   {
     name: 'refusal-blames-the-first-call',

@@ -47,6 +47,7 @@ test('a read goes to the node that has the newest and the oldest blocks', async 
   assert.equal(await read(over('lagging', 'healthy')), '1 2 3 4 5 6')
   assert.equal(await read(over('lagging', 'healthy'), { order: 'desc', from: 6 }), '6 5 4 3 2 1')
   assert.equal(await read(over('pruned', 'healthy')), '1 2 3 4 5 6')
+  assert.equal(await read(over('pruned', 'healthy'), { from: 'oldest' }), '1 2 3 4 5 6')
 })
 
 test('a read combines an archive that lags with a current node that has pruned, unless they leave a gap', async (t) => {

@@ -127,6 +127,31 @@ test('a writer outlasts a restart of its only node, but does not wait for one th
   assert.deepEqual(textsAt(a), ['before', 'before', 'during'])
 })
 
+test('expiry outlasts a restart of its node, although a further node fails internally', async () => {
+  const { options } = twoNodes()
+  let [nowMs, upAtMs] = [0, 0]
+  const client = new VerifiedClient({
+    ...options,
+    trust: chain.trust,
+    fetch: async (url, init) => {
+      if (String(url).startsWith('http://b'))
+        return Response.json({ type: 'urn:diseq:problem:internal' }, { status: 500 })
+      if (nowMs < upAtMs) throw new Error('down')
+      return options.fetch(url, init)
+    },
+    now: () => nowMs,
+    sleep: async (ms) => {
+      nowMs += ms
+    },
+    onFailure() {},
+  })
+  const before = await client.expiry()
+  upAtMs = 5_000
+  assert.equal(await client.expiry().catch(String), before)
+  upAtMs = 200_000
+  await assert.rejects(client.expiry(), { code: 'failed', status: 500 })
+})
+
 test('a first write fails at once if the node reaches no validator', async () => {
   const problem = { type: 'urn:diseq:problem:no-validator', detail: 'No validator.' }
   const fetch = async () => Response.json(problem, { status: 503 })

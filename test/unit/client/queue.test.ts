@@ -128,6 +128,19 @@ test('a throttled namespace holds up no other, whether or not they shared a requ
   }
 })
 
+test('a call does not overtake a paused one of its namespace, although the node has room again', async () => {
+  const { node, client } = aNode()
+  const later = []
+  node.fault = () => {
+    node.fault = undefined
+    later.push(client.send(message(1)), client.send(message(2, 'other')))
+    return problem(503, 'pool-full')
+  }
+  await client.send(message(0))
+  await Promise.all(later)
+  assert.deepEqual(node.requests, [[0], [2], [0, 1]])
+})
+
 test('a call with two namespaces does not tie one to the other afterwards', async () => {
   const { node, client } = aNode()
   const both = client.send([message(0, 'busy'), message(1)], { isGroup: true })

@@ -297,6 +297,16 @@ describe('nothing in silence', () => {
     }
   })
 
+  test('a node of another chain is reported once, whatever the status of its responses', async () => {
+    const [a, b] = [aNode('a', other), aNode('b')]
+    const { client, reported } = clientOf({ a, b }, { genesisHash: own })
+    const statuses = [409, 200, 404]
+    a.fault = () => Response.json({}, { status: statuses.shift(), headers: { 'diseq-genesis-hash': other } })
+    b.fault = () => Response.json({ type: 'urn:diseq:problem:not-found' }, { status: 404 })
+    for (let count = 0; count < 3; count++) assert.equal(await client.message(idOf(1)), undefined)
+    assert.deepEqual([statuses, reported], [[], ['http://a other-chain']])
+  })
+
   test('a stream tells of the nodes that it skips', async () => {
     const fetch = async (url) => {
       if (url.startsWith('http://a')) throw failure('ECONNREFUSED')

@@ -74,7 +74,9 @@ test('the retry of a sendMany that failed succeeds once, although it repeats wha
     yield entry('c')
   }
   await assert.rejects(diseq.sendMany(input(true)), /database is down/)
-  assert.equal((await diseq.sendMany(input(false))).length, 3)
+  const retry = diseq.sendMany(input(false))
+  await assert.doesNotReject(retry)
+  assert.equal((await retry).length, 3)
   await assert.rejects(diseq.sendMany(input(false)), { code: 'duplicate' })
 })
 

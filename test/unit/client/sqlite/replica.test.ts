@@ -292,12 +292,16 @@ test('replicas with equal rows are not equal if their counters differ, or the ve
 
 test('a replica waits for another writer without blocking the thread, and does not look current meanwhile', async (t) => {
   const [log, file] = [logOf('a'), aFile(t)]
+  const exec = t.mock.method(DatabaseSync.prototype, 'exec').mock
   const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
   const { db, replica, submit } = start(t, log, file, { open })
   await replica.caughtUp()
+  assert.equal(replica.status.lag, 0)
+  exec.resetCalls()
   db.exec('BEGIN IMMEDIATE')
   const waiting = submit('b', 'b')
-  await waitFor('the lag is unknown', () => replica.status.lag === undefined)
+  await waitFor('the replica has met the lock', () => exec.calls.some(({ error }) => error))
+  assert.equal(replica.status.lag, undefined)
   await assert.rejects(submit('c', 'c', 20), { code: 'timeout', message: /database is locked/ })
   db.exec('COMMIT')
   assert.deepEqual(await waiting, { text: 'b', count: 2 })

@@ -168,6 +168,15 @@ test('a transaction that apply replaces with another stops the replica', async (
   }
 })
 
+test('a rollback to the savepoint of an earlier message stops the replica', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  const apply = (db: DatabaseSync, { number }: Entry) =>
+    db.exec(number === 1 ? 'SAVEPOINT s' : 'ROLLBACK TO s')
+  const db = open(t)
+  await assert.rejects(run(db, { apply }), /must not commit or roll back/)
+  await assert.rejects(run(db), /rebuild it/)
+})
+
 test('a replica stops at the statements of the vectors, wherever its page ends, and can resume', async (t) => {
   t.mock.method(console, 'error', () => undefined)
   for (const { script, problem } of tables.statements) {
