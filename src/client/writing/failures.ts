@@ -4,14 +4,23 @@ import { Busy, CatchingUp, ClientError, DiskStalled, isDenied, OverQuota } from 
 import { isDown, pollMs } from '../core/retries.ts'
 import { LacksAnchor } from './anchor.ts'
 import type { Entry } from './entry.ts'
-import type { Sending } from './link.ts'
+import type { Link, Sending } from './link.ts'
 import { failCallsBehind, giveUp } from './refusals.ts'
+
+/** How the last link to an address, or its handshake, has ended. */
+interface Ending {
+  readonly error: ClientError
+  /** The queue's call count then. */
+  readonly at: number
+  readonly wasLinked: boolean
+  /** The link that has been opened since. */
+  successor?: Link
+}
 
 export class Failures {
   readonly #sending: Sending
   readonly #nodes: readonly string[]
-  /** How the last link to each address has ended, and the queue's call count then. */
-  readonly #latest = new Map<string, { readonly error: ClientError; readonly at: number }>()
+  readonly #latest = new Map<string, Ending>()
   /** The addresses that have worked before. Only their restart is worth waiting for: any other is probably misspelled. */
   readonly #known = new Set<string>()
 
@@ -31,21 +40,23 @@ export class Failures {
     for (const node of this.#nodes) if (endpoints.of(node).heardAtMs > -Infinity) this.#known.add(node)
   }
 
-  noteLinked(node: string): void {
-    this.#latest.delete(node)
+  /** A handshake does not show that a node takes writes again. If it counted as a recovery, the failures of several lanes might
+   *  never coincide, and a call would wait without a limit. */
+  noteLinked(link: Link): void {
+    const latest = this.#latest.get(link.node)
+    if (latest?.wasLinked) latest.successor = link
+    else this.#latest.delete(link.node)
   }
 
   /** Records the end of a link, and ends the calls that have no hope left. @returns the error that the last of them got. */
-  async note(
-    node: string,
-    failure: ClientError | undefined,
-    refused: ReadonlyMap<Entry, ClientError> = new Map(),
-  ): Promise<unknown> {
+  async note(node: string, failure: ClientError | undefined, link: Link | undefined): Promise<unknown> {
     const { callCount } = this.#sending.queue
-    if (failure !== undefined) this.#latest.set(node, { error: asTransient(failure), at: callCount })
+    if (failure === undefined) this.#latest.delete(node)
+    else this.#latest.set(node, { error: asTransient(failure), at: callCount, wasLinked: link !== undefined })
     // Only a running node sends these errors.
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
-    for (const [entry, error] of refused) entry.refusals = (entry.refusals ?? new Map()).set(node, error)
+    for (const [entry, error] of link?.refused ?? [])
+      entry.refusals = (entry.refusals ?? new Map()).set(node, error)
     return this.#endHopeless()
   }
 
@@ -70,10 +81,12 @@ export class Failures {
     return thrown
   }
 
-  #errorsOf({ refusals, askedAt }: Entry): (ClientError | undefined)[] {
+  #errorsOf({ refusals, askedAt, isAcknowledged }: Entry): (ClientError | undefined)[] {
     return this.#nodes.map((node) => {
       const latest = this.#latest.get(node)
-      return refusals?.get(node) ?? (latest !== undefined && latest.at > askedAt ? latest.error : undefined)
+      const hasRecovered = latest?.successor && (isAcknowledged || latest.successor.hasAcknowledged)
+      const isCurrent = latest !== undefined && latest.at > askedAt && !hasRecovered
+      return refusals?.get(node) ?? (isCurrent ? latest.error : undefined)
     })
   }
 

@@ -159,7 +159,7 @@ export class Lane {
     const link = new Link(this.#sending, handshake, { wants: this.#options.wants, earlier })
     this.#next = undefined
     this.#left.delete(node)
-    this.#options.failures.noteLinked(node)
+    this.#options.failures.noteLinked(link)
     this.link = link
     await askAboutAwaited(link)
     const leaving = await Promise.race([write(link), watch(link)])
@@ -198,7 +198,7 @@ export class Lane {
     this.#repeats = 0
     this.#avoided.clear()
     this.#order = [...this.#order.filter((other) => other !== node), node]
-    const thrown = await failures.note(node, error, link?.refused)
+    const thrown = await failures.note(node, error, link)
     // A failure pauses the address. A refusal pauses only its entries there, so that other namespaces go on.
     link?.pauseRefused(pauseMs)
     if (error !== undefined || isRenewal)

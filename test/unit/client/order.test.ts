@@ -134,6 +134,22 @@ function assertUnavailable(error: { code: string; status?: number }): void {
   if (error.status !== 403) assert.match(error.code, /^(unreachable|busy)$/, String(error))
 }
 
+test('a call to several nodes at once fails in time, although each answers its handshake again', async () => {
+  const { client, nodes, clock } = networkOf({ fanout: 3 })
+  nodes[2].fault = 'loses-reply'
+  await client.send(message(0))
+  nodes[1].fault = 'busy'
+  await client.send(message(1))
+  nodes[2].fault = 'busy'
+  nodes[0].fault = 'loses-reply'
+  const call = new AbortController()
+  const sending = client.send(message(2), { signal: call.signal }).catch(({ code }) => code)
+  while (clock.nowMs < 60_000 && (await Promise.race([sending, nextTurn()])) === undefined);
+  call.abort()
+  abandonSends(client)
+  assert.equal(await sending, 'busy')
+})
+
 test('a failover resends its queue in one request, and the client stays', async () => {
   const { client, nodes, finalize } = networkOf()
   for (const id of [1, 2, 3]) await client.send(message(id))
