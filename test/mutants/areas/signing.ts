@@ -103,6 +103,8 @@ export default [
         from: 'if (number >= needed) return undefined',
         to: 'if (needed >= 0) return undefined',
       },
+      // The record also halts itself, which would mask the mutant in a simulation.
+      { file: record, from: 'if (databaseNumber <= this.number) return undefined', to: 'return undefined' },
       heedless,
     ],
     killedBy: 'tells an old copy by its number',
