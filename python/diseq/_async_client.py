@@ -277,6 +277,9 @@ class AsyncClient:
         session = self._session()
         await session.close(cause)
         self._note_written([session.anchor.height])
+        while ended := self._take_ended_session():
+            await Sending(self._failover, self._proofs, ended.queue, ended.anchor).close(cause)
+            self._note_written([ended.anchor.height])
 
     def _note_written(self, heights: Iterable[int]) -> None:
         self._written_height = max([self._written_height, *heights])
@@ -286,12 +289,16 @@ class AsyncClient:
         loop = loop or asyncio.get_running_loop()
         if session := self._sessions.get(loop):
             return session
-        ended = [self._sessions.pop(each, None) for each in list(self._sessions) if each.is_closed()]
-        last = next(filter(None, ended), None)
+        last = self._take_ended_session()
         queue = last.queue if last else Queue(repeats_are_retries=self._repeats_are_retries)
         return self._sessions.setdefault(
             loop, Sending(self._failover, self._proofs, queue, last.anchor if last else None)
         )
+
+    def _take_ended_session(self) -> Sending | None:
+        """Loops that ran side by side each leave a queue. The others stay for later loops, or for `close`."""
+        ended = (self._sessions.pop(each, None) for each in list(self._sessions) if each.is_closed())
+        return next(filter(None, ended), None)
 
     def _reading(
         self,

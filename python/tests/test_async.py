@@ -331,6 +331,17 @@ class Loops(unittest.TestCase):
             asyncio.run(client.send(message))
         self.assertEqual(node.stored, [b'a', b'b'])
 
+    def test_close_waits_for_the_messages_of_loops_that_ran_side_by_side(self) -> None:
+        node = FakeNode(self)
+        client = AsyncClient(node.url)
+        node.pending = {A.id, B.id}
+        with asyncio.Runner() as first, asyncio.Runner() as second:
+            first.run(client.send(A))
+            second.run(client.send(B))
+        node.pending, node.lookups = set(), []
+        asyncio.run(client.close())
+        self.assertEqual({each for ids, _ in node.lookups for each in ids}, {A.id, B.id})
+
     def test_loops_that_are_closed_by_hand_leave_no_connections(self) -> None:
         node = FakeNode(self)
         client = AsyncClient(node.url)
