@@ -329,6 +329,22 @@ test('a node itself tells a rollup to retry a block that it cannot serve', async
   await assert.rejects(client.call('blob.Get', 2, 'short', ''), isNotRetried)
 })
 
+test("no log line or error has an upstream's query", async (t) => {
+  const node = await aNode(t)
+  await node.add('one')
+  const lines: string[] = []
+  const note = (fields: object) => void lines.push(JSON.stringify(fields))
+  const log = { info: note, warn: note }
+  const upstreams = new Upstreams([`${node.url}/?key=hush`], log)
+  defer(t, () => upstreams.stop())
+  await upstreams.start()
+  const client = new BlobClient((await listen(t, new ProxyMethods(upstreams, log))).url)
+  node.refusals.set('blob.GetAll', 'its disk has failed')
+  await assert.rejects(client.call('blob.GetAll', 1, [rollup]), ({ message }) => lines.push(message) > 0)
+  assert.match(lines.at(-1) ?? '', /127\.0\.0\.1.*its disk has failed/)
+  assert.doesNotMatch([...lines, ...upstreams.urls].join(), /hush/)
+})
+
 test('a retry after a timeout is the same message at another node', async (t) => {
   const { first, second, client } = await aProxy(t)
   const submit = () => client.call('blob.Submit', [blobOf(rollup, 'a')], null)

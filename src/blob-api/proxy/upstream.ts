@@ -55,8 +55,15 @@ const responseMaxBytes = constants.MAX_STRING_LENGTH
 const nodeCodes: readonly number[] = [rpcCodes.failed, rpcCodes.overQuota, rpcCodes.params, rpcCodes.method]
 const waitMethod = 'header.WaitForHeight'
 
+/** A gateway's key may be in the query, so logs and errors omit that. */
+export function withoutQuery(url: string): string {
+  return url.replace(/[?#].*/s, '')
+}
+
 export class Upstream {
+  /** Without its query. */
   readonly url: string
+  readonly #target: string
   readonly #http: OneNode
   /** Its latest final block, as of the last health check and the results since. */
   tip: Height = 0
@@ -68,7 +75,8 @@ export class Upstream {
   readonly #calls = new Set<AbortController>()
 
   constructor(url: string, http: OneNode) {
-    this.url = url
+    this.url = withoutQuery(url)
+    this.#target = url
     this.#http = http
   }
 
@@ -119,7 +127,7 @@ export class Upstream {
     const headers = { 'content-type': 'application/json', ...(chain && { [chainHeader]: chain }) }
     const roundTrip = new RoundTrip(http, { timeoutMs: Infinity, isHeld: method === waitMethod })
     try {
-      const response = await roundTrip.start(this.url.slice(node.length), {
+      const response = await roundTrip.start(this.#target.slice(node.length), {
         method: 'POST',
         headers,
         body,

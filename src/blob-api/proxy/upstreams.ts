@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { forNode, type CallContext, callContextOf } from '../../client/core/options.ts'
 import type { Height } from '../../types/index.ts'
-import { Upstream } from './upstream.ts'
+import { Upstream, withoutQuery } from './upstream.ts'
 
 export interface ProxyLog {
   info(fields: object, message: string): void
@@ -23,8 +23,11 @@ export class Upstreams {
   /** The highest head of the nodes that are up, or were up last; undefined until one has responded. A false head ends
    *  soon after its node stops reporting it. */
   tip: Height | undefined
+  /** As logs and errors name them. */
+  readonly urls: readonly string[]
 
   constructor(urls: readonly string[], log: ProxyLog) {
+    this.urls = urls.map(withoutQuery)
     const http = callContextOf({ nodes: urls })
     this.http = http
     this.#upstreams = new Map(

@@ -66,7 +66,7 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
     const { signal } = terminal.untilStopped({ isService: true })
     const address = `http://${formatHostPort(bound)}`
     terminal.print(
-      json ? JSON.stringify({ address, upstreams: upstream }) : `Running: blob API at ${address}`,
+      json ? JSON.stringify({ address, upstreams: upstreams.urls }) : `Running: blob API at ${address}`,
     )
     log.info({ signal: await signal }, 'stopping')
     await server.close()
