@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import inspect
 import json
 import re
 import struct
@@ -9,7 +10,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any
+from typing import Any, overload
+
+from ._write_json import write_json
 
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.
@@ -18,10 +21,17 @@ MAX_REQUEST_BYTES = 1_000_000
 ENVELOPE_TAG = b'\x0ediseq/1/signed'
 ENVELOPE_BYTES = 111
 
+_Data = str | bytes | bytearray | memoryview
+_ABSENT: Any = object()
 
-@dataclass(frozen=True)
+
+@dataclass(frozen=True, init=False)
 class Message:
-    """Messages with equal fields are one message: it has one id and one position, however often it is sent."""
+    """Messages with equal fields are one message: it has one id and one position, however often it is sent.
+
+    Pass `json` instead of `data` to send a value that readers get as `entry.json`. Its bytes are the same as in
+    TypeScript.
+    """
 
     data: bytes
     """Text is encoded as UTF-8."""
@@ -31,23 +41,32 @@ class Message:
     expires_at: int | None = None
     """The last block height that may include the message."""
 
-    if TYPE_CHECKING:
-
-        def __init__(
-            self,
-            data: str | bytes | bytearray | memoryview,
-            namespace: str | None = None,
-            timestamp: int = 0,
-            expires_at: int | None = None,
-        ) -> None: ...
-
-    def __post_init__(self) -> None:
-        object.__setattr__(self, 'data', _bytes_of(self.data))
-        if self.namespace is not None:
-            require_namespace(self.namespace)
-        _require_integer('timestamp', self.timestamp, bits=32)
-        if self.expires_at is not None:
-            _require_integer('expires_at', self.expires_at, bits=53)
+    @overload
+    def __init__(
+        self, data: _Data, namespace: str | None = None, timestamp: int = 0, expires_at: int | None = None
+    ) -> None: ...
+    @overload
+    def __init__(
+        self, *, json: object, namespace: str | None = None, timestamp: int = 0, expires_at: int | None = None
+    ) -> None: ...
+    def __init__(
+        self,
+        data: _Data = _ABSENT,
+        namespace: str | None = None,
+        timestamp: int = 0,
+        expires_at: int | None = None,
+        *,
+        json: object = _ABSENT,
+    ) -> None:
+        if (data is _ABSENT) == (json is _ABSENT):
+            raise TypeError('a message needs either data or json, but not both')
+        content = _bytes_of(data if json is _ABSENT else write_json(json))
+        if namespace is not None:
+            require_namespace(namespace)
+        _require_integer('timestamp', timestamp, bits=32)
+        if expires_at is not None:
+            _require_integer('expires_at', expires_at, bits=53)
+        vars(self).update(data=content, namespace=namespace, timestamp=timestamp, expires_at=expires_at)
 
     @cached_property
     def id(self) -> str:
@@ -96,7 +115,7 @@ def _bytes_of(data: object) -> bytes:
         # The caller may reuse its buffer.
         return bytes(data)
     if not isinstance(data, str):
-        raise TypeError(f'data: expected str or bytes, got {type(data).__name__}')
+        raise TypeError(f'data: expected str or bytes, got {type(data).__name__}; to send a value as JSON, pass json=')
     try:
         return data.encode()
     except UnicodeEncodeError as error:
@@ -119,7 +138,8 @@ def _require_integer(name: str, value: object, *, bits: int) -> None:
 
 def require_message(message: object) -> Message:
     if not isinstance(message, Message):
-        raise TypeError(f'expected a diseq.Message, got {type(message).__name__}')
+        remedy = '; await the call that makes it, such as sign' if inspect.isawaitable(message) else ''
+        raise TypeError(f'expected a diseq.Message, got {type(message).__name__}{remedy}')
     return message
 
 

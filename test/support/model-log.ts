@@ -5,7 +5,7 @@ import { decodeEnvelope, encodeEnvelope } from '../../src/codec/index.ts'
 import type { Connection, ConsumerOptions, MessageInput } from '../../src/client/connect/index.ts'
 import type { PublicKey } from '../../src/types/index.ts'
 
-const bytesOf = ({ data }: MessageInput) => Buffer.from(data)
+const bytesOf = ({ data = '' }: MessageInput) => Buffer.from(data)
 const idOf = (message: MessageInput) =>
   createHash('sha256')
     .update(`${message.timestamp} ${message.expiresAt} `)
@@ -64,7 +64,7 @@ export class ModelLog {
         const { number } = cursor
         cursor = { ...cursor, number: number + 1, height: message.height - 1 }
         const envelope = decodeEnvelope(bytesOf(message))
-        const content = Buffer.from(envelope?.content ?? message.data)
+        const content = Buffer.from(envelope?.content ?? bytesOf(message))
         yield {
           ...message,
           kind: 'message',

@@ -1,13 +1,16 @@
 // Messages and results as a connection takes and gives them, and their conversion from and to those of `client` and `light`.
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { copyOf, dataOf } from '../json/outgoing.ts'
+import { withBytes } from '../json/outgoing.ts'
 import type { Item, MessageItem, ProgressItem, SkippedItem } from '../consumer/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import { type Json, readJson } from './json.ts'
 
 export interface MessageInput {
-  /** Bytes, or text, which is sent as UTF-8. */
-  readonly data: string | Uint8Array
+  /** Bytes, or text, which is sent as UTF-8. A message has either this or `json`. */
+  readonly data?: string | Uint8Array
+  /** A value that readers get as `entry.json`. Its bytes are those of `JSON.stringify`, also in Python. A value that would
+   *  not arrive unchanged is refused, such as `NaN`, a `Map`, a `BigInt` or a number beyond ±(2⁵³ − 1). */
+  readonly json?: unknown
   /** 1 to 64 bytes of UTF-8. */
   readonly namespace?: string
   /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. With one, sending the same message again is a
@@ -73,13 +76,11 @@ export class NotSequencedError extends Error {
 /** A byte order mark is part of a message, as in Python. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** @throws TypeError for text that UTF-8 cannot represent. */
+/** @throws TypeError, RangeError for text or `json` that cannot be encoded. */
 export function outgoingOf(message: MessageInput): OutgoingMessage {
   if (typeof message !== 'object' || message === null)
     throw new TypeError('message: expected an object such as { namespace, data }')
-  const { data } = message
-  if (typeof data !== 'string') return message as OutgoingMessage
-  return Object.assign(copyOf(message), { data: dataOf(data) })
+  return withBytes(message)
 }
 
 /** @throws NotSequencedError */

@@ -7,7 +7,7 @@ import {
   decodeEnvelope,
   encodeMessage,
   fromBase64,
-  requireBytes,
+  isBytes,
   sealedKindOf,
   toBase64,
 } from '../../codec/index.ts'
@@ -16,6 +16,7 @@ import { BoundedMap } from '../../util/bounded-map.ts'
 import { editDistance } from '../../util/spelling.ts'
 import { warnOnce } from '../../util/warn-once.ts'
 import type { OutgoingMessage } from './replies.ts'
+import { writeJson } from './write-json.ts'
 
 /** A message as programs pass it. */
 type Row = OutgoingMessage & Readonly<Record<string, unknown>>
@@ -53,7 +54,7 @@ const realIds = new WeakMap<Uint8Array, MessageId | undefined>()
 export function checkMessage(message: OutgoingMessage, options?: object): void {
   const row = message as Row
   const { data, namespace, timestamp, expiresAt } = row
-  requireBytes(data)
+  if (!isBytes(data)) throw missingBytes(row)
   // JSON would encode these as null, which a node reads as 0.
   if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
     throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)
@@ -103,6 +104,23 @@ export function dataOf(data: string | Uint8Array): Uint8Array {
   return encoder.encode(data)
 }
 
+/** A message whose `data` is bytes, from one with text or `json`. It leaves other data for `checkMessage` to refuse.
+ *  @throws TypeError, RangeError */
+export function withBytes(message: { readonly data?: unknown; readonly json?: unknown }): OutgoingMessage {
+  const { data } = message
+  if (data !== undefined && data !== null) {
+    // A consumer's entry can be forwarded: its `json` is only a view of its data, and is not enumerable.
+    if (Object.prototype.propertyIsEnumerable.call(message, 'json') && (message.json ?? null) !== null)
+      throw new TypeError('message: it has both data and json; remove the one that is not meant to be sent')
+    if (typeof data !== 'string') return message as OutgoingMessage
+    return Object.assign(copyOf(message), { data: dataOf(data) })
+  }
+  const { json } = message
+  if (json === undefined) return message as OutgoingMessage
+  const { json: _, ...others } = copyOf(message)
+  return { ...others, data: encoder.encode(writeJson(json)) }
+}
+
 /** Applies `convert` to each message, and adds `index` to the error of the one that fails. */
 export function mapMessages<T, R>(messages: readonly T[], convert: (message: T, index: number) => R): R[] {
   return Array.from(messages, (message, index) => {
@@ -144,6 +162,18 @@ export function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage)
 /** Converts a message to the API's JSON form. */
 export function messageToJson({ data, namespace, timestamp, expiresAt }: OutgoingMessage): object {
   return { data: toBase64(data), namespace, timestamp, expiresAt }
+}
+
+/** Names the likely mistake behind a message whose `data` is not bytes. */
+function missingBytes({ data, json, then }: Readonly<Record<string, unknown>>): TypeError {
+  if (typeof then === 'function')
+    return new TypeError('message: got a promise; await the call that makes the message, such as sign')
+  const type = Object.prototype.toString.call(data)
+  const sentence = `data: expected a Uint8Array, got ${type}`
+  if (type === '[object Object]' || type === '[object Array]')
+    return new TypeError(`${sentence}; to send a value as JSON, pass it as json instead of data`)
+  if (json !== undefined) return new TypeError(`${sentence}; only the methods of a connection take json`)
+  return new TypeError(data === undefined ? `${sentence}; a message needs data or json` : sentence)
 }
 
 function claimedIdOf({ id }: Row): string | undefined {

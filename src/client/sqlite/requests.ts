@@ -1,12 +1,12 @@
 // The rules of `Replica.submit`. It stores nothing: the key travels in the message, and every replica skips a repeat, so
 // signing again is always safe.
 import { unescapePatterns } from '../core/names.ts'
-import { isBytes, isReserved } from '../../codec/index.ts'
+import { isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
 import { ClientError } from '../core/errors.ts'
 import { sleep } from '../core/signals.ts'
-import { checkMessage, copyOf } from '../json/outgoing.ts'
+import { checkMessage, copyOf, withBytes } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
@@ -21,8 +21,10 @@ import type { Store } from './store.ts'
 export interface ReplicaRequest {
   /** One that the replica reads. */
   readonly namespace: string
-  /** Text is sent as UTF-8. */
-  readonly data: string | Uint8Array
+  /** Text is sent as UTF-8. A request has either this or `json`. */
+  readonly data?: string | Uint8Array
+  /** A value that `apply` gets as `entry.json`. */
+  readonly json?: unknown
   /** The last block that may include the message, at most 8,192 ahead; by default the request
    *  is signed again whenever it expires. */
   readonly expiresAt?: number | undefined
@@ -94,7 +96,7 @@ export class Requests {
   }
 
   #checked(request: ReplicaRequest, key: unknown) {
-    const { namespace, data, expiresAt } = request
+    const { namespace, expiresAt } = request
     const sender = this.#diseq.sender?.publicKey
     if (sender === undefined) throw new TypeError('submit needs a key to sign with: pass keyFile to connect')
     if (typeof key !== 'string' || key === '' || !key.isWellFormed())
@@ -107,13 +109,16 @@ export class Requests {
     // A node refuses it with the status of an expired message.
     if (isReserved({ namespace }))
       throw new RangeError(`namespace: ${JSON.stringify(namespace)} is reserved for the protocol`)
-    if (typeof data === 'string' ? !data.isWellFormed() : !isBytes(data))
-      throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
-    // The caller may reuse its buffer.
-    const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
+    const message = withBytes(request)
     // The message gets its own timestamp and id, whatever the row has.
-    checkMessage({ ...copyOf(request), data: bytes, timestamp: 0, id: undefined } as OutgoingMessage)
-    return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
+    checkMessage({ ...copyOf(message), timestamp: 0, id: undefined } as OutgoingMessage)
+    // The caller may reuse its buffer.
+    return {
+      sender,
+      namespace,
+      data: new Uint8Array(message.data),
+      ...(expiresAt !== undefined && { expiresAt }),
+    }
   }
 
   /** Throws once the program may have closed the database. */
