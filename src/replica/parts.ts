@@ -170,6 +170,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     clock,
     transport,
     isBlockComing: () => hasQuorumCommitted(core),
+    isFollower: () => core.context.voters.self === undefined,
     maxBytes: settings.batchMaxBytes,
     backlogMaxMs: settings.backlogMaxMs,
   })

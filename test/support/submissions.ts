@@ -81,6 +81,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     backlogMaxMs: 4_000,
     blockPace: { intervalMs: 0 },
     isBlockComing: () => false,
+    isFollower: () => false,
     validatorCount: () => 4,
     maxBytes: 100_000,
     verifySigned: () => false,

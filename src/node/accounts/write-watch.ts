@@ -1,30 +1,36 @@
 // Detects that no validator admits a follower's batches. Validators drop them silently, so the follower would otherwise
-// keep acknowledging messages that never become final.
+// keep acknowledging messages that never become final. Its account may lack only some namespaces, so only writes to the
+// namespaces of overdue batches are refused.
 import type { ApiPorts, SubmitRefusal, WarningView } from '../../api/index.ts'
-import { peerIdOf } from '../../codec/index.ts'
+import { isTrailer, peerIdOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { ChainReplica } from '../../replica/index.ts'
-import type { PeerId, TimeMs } from '../../types/index.ts'
+import type { Message, PeerId } from '../../types/index.ts'
 import type { Parts } from '../parts.ts'
 
 const patienceMs = 60_000
 const checkMs = 1_000
 
+type Namespace = Message['namespace']
+
+interface Observation {
+  /** Whether the node is a follower with pending batches, is in sync, and hears from a quorum. */
+  readonly isServed: boolean
+  /** The namespaces of the node's own batches that have been pending for at least this long. */
+  readonly namespacesPendingFor: (durationMs: number) => ReadonlySet<Namespace>
+}
+
 export class WriteWatch {
   /** Since when the node has been a follower that is in sync and hears from a quorum. */
   #servedSinceMs = Number.POSITIVE_INFINITY
   #finalAtMs = Number.NEGATIVE_INFINITY
-  #isOverdue = false
+  #overdue: ReadonlySet<Namespace> = new Set()
   #isStuck = false
 
-  /** @param waitedMs how long the node's oldest own batch has been pending; 0 if there is none. */
-  check(
-    nowMs: number,
-    { isServed, waitedMs }: { readonly isServed: boolean; readonly waitedMs: number },
-  ): void {
+  check(nowMs: number, { isServed, namespacesPendingFor }: Observation): void {
     this.#servedSinceMs = isServed ? Math.min(this.#servedSinceMs, nowMs) : Number.POSITIVE_INFINITY
-    this.#isOverdue = Math.min(nowMs - this.#servedSinceMs, waitedMs) >= patienceMs
-    this.#isStuck = this.#isOverdue && nowMs - this.#finalAtMs >= patienceMs
+    this.#overdue = nowMs - this.#servedSinceMs >= patienceMs ? namespacesPendingFor(patienceMs) : new Set()
+    this.#isStuck = nowMs - this.#finalAtMs >= patienceMs
   }
 
   /** Call when a block includes one of the node's own batches. */
@@ -35,13 +41,14 @@ export class WriteWatch {
 
   warnings(): WarningView[] {
     const reason = 'a quorum is online, but messages that this node accepted a minute ago are not final'
-    return this.#isOverdue ? [{ code: 'writes-not-accepted', reason }] : []
+    return this.#overdue.size > 0 ? [{ code: 'writes-not-accepted', reason }] : []
   }
 
   /** Undefined while some of its batches become final, as under a load above its quota. */
-  get refusal(): SubmitRefusal | undefined {
-    const reason = "no validator accepts this node's messages; send them to another node"
-    return this.#isStuck ? { kind: 'refused', code: 'no-validator', reason } : undefined
+  refusalOf(messages: readonly Message[]): SubmitRefusal | undefined {
+    if (!this.#isStuck || !messages.some(({ namespace }) => this.#overdue.has(namespace))) return undefined
+    const reason = "no validator accepts this node's messages in this namespace; send them to another node"
+    return { kind: 'refused', code: 'no-validator', reason }
   }
 }
 
@@ -54,12 +61,15 @@ export function watchWrites(
 ): void {
   const check = () => {
     const { powers, thresholds } = replica.sets.next
-    const receivedAt = replica.validator === undefined ? oldestOwn(replica) : undefined
     const isServed =
-      receivedAt !== undefined &&
+      replica.validator === undefined &&
+      replica.mempool.pinnedBytes > 0 &&
       ports.readiness().isReady &&
       isQuorum(thresholds, powerOf(powers, new Set(ports.progress().online)))
-    watch.check(performance.now(), { isServed, waitedMs: Date.now() - (receivedAt ?? Date.now()) })
+    watch.check(performance.now(), {
+      isServed,
+      namespacesPendingFor: (durationMs) => ownNamespacesUntil(replica, Date.now() - durationMs),
+    })
   }
   const timer = setInterval(check, checkMs).unref()
   parts.add(() => clearInterval(timer))
@@ -69,7 +79,11 @@ export function watchWrites(
   })
 }
 
-function oldestOwn({ mempool }: ChainReplica): TimeMs | undefined {
-  for (const { isPinned, receivedAt } of mempool.inOrder()) if (isPinned) return receivedAt
-  return undefined
+/** The namespaces of the pending messages that this node had accepted by then. */
+function ownNamespacesUntil({ mempool }: ChainReplica, timeMs: number): Set<Namespace> {
+  const namespaces = new Set<Namespace>()
+  for (const { batch, isPinned, receivedAt } of mempool.inOrder())
+    if (isPinned && receivedAt <= timeMs)
+      for (const message of batch.messages) if (!isTrailer(message)) namespaces.add(message.namespace)
+  return namespaces
 }

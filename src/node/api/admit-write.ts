@@ -7,6 +7,7 @@ import type { ChainReplica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
+import type { WriteWatch } from '../accounts/write-watch.ts'
 import type { DiskStall } from '../health/disk-stall.ts'
 import { isBehind, type SyncStatus } from '../health/sync-status.ts'
 
@@ -21,7 +22,7 @@ export interface WriteSources {
   readonly accounts: Accounts
   readonly stranding: Refuser
   readonly lost: Refuser
-  readonly writeWatch: Refuser
+  readonly writeWatch: Pick<WriteWatch, 'refusalOf'>
   readonly stall: Pick<DiskStall, 'unlessStalled'>
   /** Whether the node may skip blocks (protocol E8). */
   readonly usesStateSync: boolean
@@ -41,7 +42,7 @@ const removed: SubmitRefusal = {
 /** Returns the port for submissions. A write gets the first of these refusals that applies:
  *  1. the node's validator has been removed, or no peer has the node's next block;
  *  2. the node lacks a block that its validator has signed;
- *  3. no validator accepts the node's batches;
+ *  3. no validator accepts the node's batches in one of the write's namespaces;
  *  4. its disk has stalled, also while the write is in progress;
  *  5. the account lacks the right to a namespace, or the quota;
  *  6. the node may have to skip blocks, which would drop the messages;
@@ -72,7 +73,7 @@ export function admitWrites(
     const isForReturn = ({ namespace }: Message) =>
       namespace === validatorsNamespace || (namespace === requestsNamespace && context.caller?.hasHomeToken)
     if (accounts.isOutgoing && !messages.every(isForReturn)) return Promise.resolve(removed)
-    const refusal = stranding.refusal ?? lost.refusal ?? writeWatch.refusal
+    const refusal = stranding.refusal ?? lost.refusal ?? writeWatch.refusalOf(messages)
     if (refusal !== undefined) return Promise.resolve(refusal)
     return stall.unlessStalled(() => chargeAndStore(messages, context))
   }

@@ -66,7 +66,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly lost: LostBlocks
   readonly stall: Pick<DiskStall, 'reason' | 'unlessStalled'>
   readonly stranding: Pick<Stranding, 'readiness' | 'refusal'>
-  readonly writeWatch: Pick<WriteWatch, 'refusal'>
+  readonly writeWatch: Pick<WriteWatch, 'refusalOf'>
   readonly accounts: Accounts
   readonly signing: AnySigning | undefined
   readonly signingProblem: SigningProblem | undefined

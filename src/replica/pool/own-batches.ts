@@ -43,6 +43,8 @@ export interface OwnBatchesOptions {
   readonly transport: Pick<Transport, 'publish'>
   /** Whether a quorum has committed to the next block. */
   readonly isBlockComing: () => boolean
+  /** Whether this node has no voting power. Validators then apply their accounts to its batches. */
+  readonly isFollower: () => boolean
   /** The configured size of a full batch. */
   readonly maxBytes: number
   /** Maximum expected time until a block includes a new message. Above this limit, new messages are refused with
@@ -134,10 +136,19 @@ export class OwnBatches {
   /** The messages of each batch. `add` each before taking the next. */
   pack(items: readonly Pending[]): Iterable<Pending[]> {
     const { mempool } = this.#options
+    return pack(this.#separate(items), { limits: this.#limits, targetBytes: this.fullBytes, mempool })
+  }
+
+  /** Splits messages into lists that never share a batch. */
+  #separate(items: readonly Pending[]): (readonly Pending[])[] {
+    const { mempool, isFollower } = this.#options
+    // Validators refuse a whole batch if the follower's account lacks one of its namespaces. In a mixed batch, that would
+    // also block the other namespaces, including their later batches (O1).
+    if (isFollower())
+      return [...Map.groupBy(items, ({ group, message }) => group ?? message.namespace).values()]
     const isBacklogged =
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
-    const lists = isBacklogged ? this.shares.separate(items, this.fullBytes) : [items]
-    return pack(lists, { limits: this.#limits, targetBytes: this.fullBytes, mempool })
+    return isBacklogged ? this.shares.separate(items, this.fullBytes) : [items]
   }
 
   /** Signs a batch that follows this node's pending batches in the same namespaces, adds it to the pool and publishes it.

@@ -79,3 +79,27 @@ test("a follower's messages become final no faster than its quota, and all of th
   await passes({ observers: 1, submissions: traffic(30, 150, [follower]) }, { ...options, onFinal })
   assert.ok(batchCount >= 30)
 })
+
+test("a message in a forbidden namespace holds up none of a follower's other messages, also after a restart", async () => {
+  const allowedAtMs = 8_000
+  const { options } = following((_, nowMs) => ({
+    ...closed,
+    accounts: withFollower(nowMs < allowedAtMs ? { namespaces: ['orders'] } : {}),
+  }))
+  const submissions = [2_000, 2_001, 2_002, 2_500, 4_500].map((atMs) => ({
+    atMs,
+    node: follower,
+    messages: ['orders', 'test'].map((namespace) => ({
+      namespace,
+      timestamp: atMs,
+      data: new Uint8Array(8),
+    })),
+  }))
+  const early: (string | undefined)[] = []
+  const onFinal: RunOptions['onFinal'] = (node, atMs, { messages }) => {
+    if (node === 0 && atMs < allowedAtMs) early.push(...messages.map(({ message }) => message.namespace))
+  }
+  const script = { observers: 1, submissions, healMs, faults: [crash(follower, 3_000, 500)] }
+  await passes(script, { ...options, onFinal })
+  assert.deepEqual(early, Array(submissions.length).fill('orders'))
+})

@@ -3,6 +3,11 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'follower-mixes-namespaces',
+    patch: { file: 'replica/pool/own-batches.ts', from: 'if (isFollower())', to: 'if (!isFollower)' },
+    killedBy: 'hold one namespace each, so that none waits for another namespace',
+  },
+  {
     name: 'no-trailer',
     patch: {
       file: 'replica/pool/own-batches.ts',

@@ -148,7 +148,13 @@ export class BlobChain {
       typeof ProofMaker
     >[0])
     const stall = { unlessStalled: (submit: () => unknown) => submit() }
-    const healthy = { stranding: {}, lost: {}, writeWatch: {}, stall, accounts: {} }
+    const healthy = {
+      stranding: {},
+      lost: {},
+      writeWatch: { refusalOf: () => undefined },
+      stall,
+      accounts: {},
+    }
     const options = { ...healthy, genesis: chain.genesis, replica, store, proofs }
     return new Methods(apiView(options as unknown as ApiViewOptions) satisfies BlobPorts)
   }

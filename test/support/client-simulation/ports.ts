@@ -72,7 +72,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     }),
     lost,
     stranding,
-    writeWatch: {},
+    writeWatch: { refusalOf: () => undefined },
     stall: { unlessStalled: (submit: () => unknown) => submit() },
     // The host charges its own accounts, which outlast the node's process.
     accounts: new Accounts(),

@@ -259,17 +259,22 @@ test('a node names each way around its accounts', () => {
   assert.match(textOf({ accounts: { bolt: { peers: ['listed' as PeerId] } } }), /has no limits/)
 })
 
-test('a follower stops accepting messages only if none became final for a minute with a quorum online', () => {
+test('a follower stops accepting messages only in overdue namespaces, and if none became final for a minute with a quorum online', () => {
   const watch = new WriteWatch()
+  const codeOf = (...namespaces: string[]) =>
+    watch.refusalOf(namespaces.map((namespace) => ({ namespace, data: new Uint8Array(), timestamp: 0 })))
+      ?.code
   const at = (seconds: number, isServed = true) => {
-    watch.check(1000 * seconds, { isServed, waitedMs: 1000 * seconds })
-    return [watch.warnings().length, watch.refusal?.code]
+    const namespacesPendingFor = (ms: number) => new Set(1000 * seconds >= ms ? ['test'] : [])
+    watch.check(1000 * seconds, { isServed, namespacesPendingFor })
+    return [watch.warnings().length, codeOf('test')]
   }
   assert.deepEqual([at(0), at(59), at(60, false), at(61), at(120)], Array(5).fill([0, undefined]))
   assert.deepEqual(at(121), [1, 'no-validator'])
+  assert.deepEqual([codeOf('orders'), codeOf('orders', 'test')], [undefined, 'no-validator'])
   watch.noteFinal(130_000)
   assert.deepEqual(at(189), [1, undefined], 'a load above its quota')
   assert.deepEqual(at(190), [1, 'no-validator'])
-  watch.check(191_000, { isServed: true, waitedMs: 0 })
-  assert.deepEqual([watch.warnings(), watch.refusal], [[], undefined])
+  watch.check(191_000, { isServed: true, namespacesPendingFor: () => new Set() })
+  assert.deepEqual([watch.warnings(), codeOf('test')], [[], undefined])
 })

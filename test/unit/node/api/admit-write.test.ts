@@ -18,7 +18,7 @@ test('a write gets the first refusal that applies, and reaches the replica only 
   const sources = {
     stranding: refuser('stranded'),
     lost: refuser('lost'),
-    writeWatch: refuser('unaccepted'),
+    writeWatch: { refusalOf: () => refuser('unaccepted').refusal },
     stall: { unlessStalled: async (submit: () => unknown) => refuser('stalled').refusal ?? submit() },
     accounts,
     usesStateSync: true,

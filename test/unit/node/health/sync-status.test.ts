@@ -33,7 +33,7 @@ function portsOf(node, { answer = { kind: 'accepted' }, elapsedMs = () => 0 } = 
   const { usesStateSync = true } = node
   const growth = () => ({ blocksPerDay: 86_400 })
   const stall = { unlessStalled: (submit) => submit() }
-  const healthy = { stranding: {}, lost: {}, writeWatch: {}, stall, accounts: {} }
+  const healthy = { stranding: {}, lost: {}, writeWatch: { refusalOf: () => undefined }, stall, accounts: {} }
   return writePorts({ ...healthy, replica, usesStateSync, elapsedMs, growth }, () =>
     syncStatusOf(factsOf(node)),
   )

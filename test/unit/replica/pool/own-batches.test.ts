@@ -26,6 +26,35 @@ const textsOf = (batches) =>
     .map(({ data }) => `${Buffer.from(data)}`)
 const pendingOf = ({ mempool }) => [...mempool.inOrder()].map(({ batch }) => batch)
 
+describe("a follower's batches", () => {
+  const isFollower = () => true
+  const inEach = (...texts) => texts.map((text) => inNamespace(text[0], text))
+  const contentsOf = (batches) => batches.map((batch) => textsOf([batch]).join())
+
+  test('hold one namespace each, so that none waits for another namespace', async () => {
+    const node = await aPoolNode({ isFollower })
+    await send(node, ...inEach('a1', 'b1', 'a2'), aMessage('none'))
+    await send(node, ...inEach('b2', 'a3'))
+    const [a, b] = node.published
+    assert.deepEqual(contentsOf(node.published), ['a1,a2', 'b1', 'none', 'b2', 'a3'])
+    assert.deepEqual(node.published.map(predecessorsOf), [[], [], [], [b.id], [a.id]])
+  })
+
+  test('keep a group whole', async () => {
+    const node = await aPoolNode({ isFollower })
+    await node.submissions.submitGroup(inEach('a1', 'b1', 'a2'))
+    assert.deepEqual(contentsOf(node.published), ['a1,b1,a2'])
+  })
+
+  test('are split when a restart turns the submission log into batches', async () => {
+    const node = await aPoolNode({ isFollower, spacingMinMs: 1_000 })
+    for (const text of ['a1', 'b1', 'a2', 'b2']) await node.submissions.submit(inEach(text))
+    assert.deepEqual(contentsOf(pendingOf(node)), ['a1'])
+    const restarted = await aPoolNode({ chain: node.chain, isFollower })
+    assert.deepEqual(contentsOf(pendingOf(restarted)).sort(), ['a1', 'a2', 'b1,b2'])
+  })
+})
+
 describe('trailers', () => {
   test('a batch names the newest pending batch of each of its namespaces, also after a restart', async () => {
     const node = await aPoolNode()
