@@ -93,6 +93,8 @@ export interface NetworkHandler {
   /** Called with a frame that a validator's node sent after consensus had ceased to need it. It is not verified. */
   onLateFrame?(frame: Frame, sender: ValidatorIndex): void
   onHeartbeat?(heartbeat: HeardHeartbeat): void
+  /** Called when this follower has become permissioned because its host is, and has disconnected its other peers (C14). */
+  onInheritedPermissioning?(): void
   /** Returns the list that `savePeers` last stored; empty at first. */
   loadPeers(): Promise<readonly KnownPeer[]>
   /** The list need not be durable immediately, because addresses can be rediscovered. */

@@ -54,6 +54,7 @@ export function createNetworkHandler(options: {
       return replica().answers
     },
     onPushed: take,
+    onInheritedPermissioning: () => options.replica()?.dropRelayedBatches(),
     onPeerStatus: (peer, status) => replica().onPeerStatus(peer, status),
     onHeartbeat: (heartbeat) => {
       replica().onHeartbeat(heartbeat.peer, heartbeat.finalHeight)
