@@ -2,7 +2,7 @@
 // against today's packages, in both languages. Today's tests change with the code, so they cannot show a broken promise.
 // To run a part: node --test --test-name-pattern=conformance test/compat/last-release.test.ts
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, describe, it, type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -14,14 +14,13 @@ import { childEnvironment, runProgram } from '../support/spawn.ts'
 import { lastReleaseWithTodaysPackages } from './last-release/checkout.ts'
 import { corrections, pythonTests } from './last-release/corrections.ts'
 
-/** Patterns of the release's test files, without `test/` and `.test.ts`. The unit tests of replicas are left out in both
- *  languages, because nearly all submit keys at version 0. Their guides and examples run, with the upgrade steps. */
+/** Patterns of the release's test files, without `test/` and `.test.ts`. */
 const patterns = [
-  'unit/{client,connect,light}/*',
+  'unit/client/**/*',
   'unit/{ethereum/calls,sealed/reader}',
   'unit/proofs/{forest,forged,honest,one-file,set-vectors,sets,spans,state-height,vectors}',
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
-  'full/cpu/{ledger-rules,private-data}',
+  'full/cpu/private-data',
   'full/{consumer,examples,interop,manual,outbox,position-file,process/temporary-network,python-package}',
   // Follows the commands for a real chain in the guide to Ethereum.
   'compat/foundry',
@@ -95,7 +94,6 @@ describe("the last release, with today's packages", { skip }, () => {
   })
 
   it('passes the unit tests of its Python package', async (t) => {
-    rmSync(join(cwd, pythonTests, 'test_replica.py'))
     for (const path of globSync(join(cwd, pythonTests, 'test_*.py'))) {
       const hide = (text: string, title: string) => text.replace(`def ${title}`, `def skipped_${title}`)
       writeFileSync(path, notRunIn(pythonTests).reduce(hide, readFileSync(path, 'utf8')))

@@ -1,6 +1,6 @@
 // What users wrote against a release, and the files that it left them, work with this checkout (docs/run/upgrade.md).
 import assert from 'node:assert/strict'
-import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -103,13 +103,9 @@ async function upgradeNode(t: TestContext, release: string): Promise<void> {
   for (const [index, reader] of readersOf(earlier, earlierVerifier).entries())
     assert.deepEqual(await consume(reader, `${index}.cursor`, before.height), ['one'])
 
-  const check = () => runProgram(t, process.execPath, [commandFile, 'accounts', 'list', '--home', node.home])
-  assert.match((await check()).err, /restricts reading.*set "permissioned: on"/)
+  await run(process.execPath, commandFile, 'accounts', 'list', '--home', node.home)
   await node.stop()
   node.program = commandFile
-  await assert.rejects(node.start(), /restricts reading/)
-  appendFileSync(join(node.home, 'config.yaml'), 'permissioned: on\n')
-  assert.equal((await check()).code, 0)
   await node.start()
   await waitFor('the node is ready', async () => (await get('/health/ready')).ok)
 

@@ -1,4 +1,4 @@
-// The strict replicas of a release resume with this checkout, in both languages and beside an upgraded node.
+// The replicas of a release resume with this checkout, in both languages and beside an upgraded node.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -32,13 +32,12 @@ import { connect, replicate } from ${JSON.stringify(pathToFileURL(join(build, 's
 const [node, genesisFile, file, ...keys] = process.argv.slice(1)
 let applied = 0
 const init = (db) => ${schema}.forEach((statement) => db.exec(statement))
-const apply = (db, { id, text }) => {
+const apply = (db, { id }) => {
   applied += 1
-  if (text === 'upgrade') db.exec('UPDATE diseq_rules SET version = 1')
   return db.prepare('INSERT INTO orders (id) VALUES (?)').run(id).lastInsertRowid
 }
 const diseq = await connect({ nodes: [node], genesisFile, keyFile: 'typescript.key' })
-const replica = replicate(diseq, new DatabaseSync(file), { namespaces: ['orders'], init, apply, strict: true, ${build === checkout ? 'version: 1, owner: (_, sender) => sender' : ''} })
+const replica = replicate(diseq, new DatabaseSync(file), { namespaces: ['orders'], init, apply, owner: (_, sender) => sender })
 await replica.caughtUp()
 const outcomes = []
 for (const key of keys) outcomes.push(await replica.submit({ namespace: 'orders', data: key }, { key }).catch(({ code }) => code))
@@ -58,13 +57,11 @@ def init(db):
         db.execute(statement)
 def apply(db, entry):
     applied.append(entry)
-    if entry.text == 'upgrade':
-        db.execute('UPDATE diseq_rules SET version = 1')
     return db.execute('INSERT INTO orders (id) VALUES (?)', [entry.id]).lastrowid
 client = diseq.Client([node], trust=diseq.Trust(genesis))
 db = sqlite3.connect(file, check_same_thread=False)
 sender = diseq.Sender.load('python.key')
-with diseq.replicate(client, db, namespaces=['orders'], init=init, apply=apply, strict=True, sender=sender, ${build === checkout ? 'version=1, owner=lambda _, sender: sender' : ''}) as replica:
+with diseq.replicate(client, db, namespaces=['orders'], init=init, apply=apply, sender=sender, owner=lambda _, sender: sender) as replica:
     replica.caught_up()
     outcomes = [replica.submit(diseq.Message(key, 'orders'), key=key) for key in keys]
     print(json.dumps({'outcomes': outcomes, 'applied': len(applied), 'digest': replica.digest()['digest']}))`,
@@ -90,24 +87,16 @@ async function upgradeReplicas(t: TestContext, release: string): Promise<void> {
   await node.stop()
   node.program = commandFile
   await network.start()
-  const atVersion0 = await run(programs.typescript(checkout), 'typescript.sqlite', 'a', 'c')
-  assert.deepEqual([atVersion0.outcomes, atVersion0.applied], [[1, 'outdated'], 1])
-  const notUpgraded = await run(programs.typescript(release), 'new.sqlite')
-  assert.deepEqual(notUpgraded, { outcomes: [], applied: 2, digest: atVersion0.digest })
-
-  await succeeds('send', '--node', node.url, '--namespace', 'orders', '--wait', 'upgrade')
   const typescript = await run(programs.typescript(checkout), 'typescript.sqlite', 'a', 'c')
-  assert.deepEqual([typescript.outcomes, typescript.applied], [[1, 4], 2])
+  assert.deepEqual([typescript.outcomes, typescript.applied], [[1, 3], 2])
+  const notUpgraded = await run(programs.typescript(release), 'new.sqlite')
+  assert.deepEqual(notUpgraded, { outcomes: [], applied: 3, digest: typescript.digest })
   const python = await run(programs.python(checkout), 'python.sqlite', 'b', 'd')
-  assert.deepEqual([python.outcomes, python.applied], [[2, 5], 3])
+  assert.deepEqual([python.outcomes, python.applied], [[2, 4], 2])
   const rebuilt = await run(programs.typescript(checkout), 'rebuilt.sqlite', 'c')
-  assert.deepEqual(rebuilt, { outcomes: [4], applied: 5, digest: python.digest })
+  assert.deepEqual(rebuilt, { outcomes: [3], applied: 4, digest: python.digest })
 }
 
-testWithLastRelease(
-  'strict replicas keep their keys and digests, and switch to version 1 together',
-  upgradeReplicas,
-  {
-    skip: lacksPythonClient(),
-  },
-)
+testWithLastRelease('replicas keep their keys and digests across an upgrade', upgradeReplicas, {
+  skip: lacksPythonClient(),
+})

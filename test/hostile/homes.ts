@@ -60,7 +60,6 @@ export class Homes {
     writeKeys(home, this.#keysOf(node))
     makeHome({ home, genesis: this.genesis, config })
     if (signer !== undefined) rmSync(paths.votingSeed)
-    // The last release does not know `unlimited`.
     const terms = { owner: 'self', bytesPerDay: '1PB', read: 'all' }
     const accounts = { [clientAccount]: { ...terms, ...tokensOf(clientAccount) } }
     const anonymousClients = { ...closed.anonymousClients, read: 'none' }

@@ -50,7 +50,9 @@ const chapters: Chapters = {
     const [{ id }] = JSON.parse(await anna.type(`${restic} snapshots --json`))
     await anna.type(`cp ${tarball} .
       printf '[Service]\\nEnvironment=DISEQ_MAX_PEERS=19\\nMemoryMax=4G\\n' > ${dropIns}/20-adopted.conf; systemctl daemon-reload`)
-    await backsUpAfter(anna, () => story.follow('anna', 'docs/run/upgrade.md', ''))
+    await backsUpAfter(anna, () =>
+      story.follow('anna', 'docs/run/upgrade.md', '').then(() => compareFiles(anna)),
+    )
     assert.doesNotMatch(
       await anna.type('diseq service install'),
       /^write|restart is due|not compared|Warning/m,

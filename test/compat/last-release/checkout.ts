@@ -13,9 +13,10 @@ import '../../support/command.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 /** The sources of the package's entry points, as tests import them. */
-const publicEntries = /(?<=\.\.\/)src\/(client|ethereum|light|proofs|sealed|testing|tls)\/index\.ts/g
+const publicEntries =
+  /(?<=\.\.\/)src\/(client|client\/consumer|ethereum|proofs|sealed|testing|tls)\/index\.ts/g
 /** The main entry point, and the modules that only it exports. */
-const mainEntry = /(?<=\.\.\/)src\/(connect\/|replicate\/)?index\.ts/g
+const mainEntry = /(?<=\.\.\/)src\/(client\/(connect|sqlite)\/)?index\.ts/g
 
 export function lastReleaseWithTodaysPackages(scope: TestScope, edits: readonly Edit[]): string {
   const folder = tempDir(scope)
@@ -40,7 +41,6 @@ function useTodaysJavaScript(folder: string): void {
   // The release's tests would otherwise rebuild dist/ from its sources.
   writeFileSync(join(folder, 'scripts/build.mjs'), 'export const isBuilt = () => true, build = () => {}\n')
   rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
-  rewrite(folder, 'test/**/*.{ts,mjs}', /dist\/light\//g, 'dist/client/consumer/')
   rewrite(folder, 'test/**/*.{ts,mjs}', mainEntry, 'dist/index.js')
 }
 

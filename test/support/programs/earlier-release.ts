@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'diseq-releases')
 
-/** The commit of the release from which a network upgrades to this checkout one node at a time: 0.9.0. */
-export const lastRelease = 'd69473693cade1598557c91bf5c749958c861933'
+/** The commit of the release from which a network upgrades to this checkout one node at a time: 0.10.0. */
+export const lastRelease = '2705e61107f018a496b42bf47dc06550715d9c1a'
 
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {
