@@ -21,6 +21,8 @@ export interface Terminal {
   progress(line: string): void
   /** The width of the terminal, if standard output is one. */
   readonly columns?: number | undefined
+  /** Whether another program reads standard output, and may fail before it has handled the lines that it has accepted. */
+  readonly isPiped?: boolean
   /** Standard input. */
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
@@ -97,6 +99,7 @@ export function processTerminal(): Terminal {
     env: process.env,
     ownsProcess: true,
     columns: process.stdout.columns,
+    isPiped: isPiped(1),
     input() {
       // Node would read a directory as empty input.
       if (fstatSync(0).isDirectory()) throw new UsageError('standard input is a directory')
@@ -167,4 +170,10 @@ export function processTerminal(): Terminal {
         process.once(name, () => process.exit(128 + constants.signals[name]))
     },
   }
+}
+
+/** Node and some shells connect programs by sockets. So does systemd, but a variable names its journal, which is a log. */
+function isPiped(descriptor: number): boolean {
+  const stats = fstatSync(descriptor, { bigint: true })
+  return (stats.isFIFO() || stats.isSocket()) && process.env.JOURNAL_STREAM !== `${stats.dev}:${stats.ino}`
 }

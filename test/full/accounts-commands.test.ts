@@ -62,7 +62,10 @@ const whileRunning: readonly Row[] = [
   [`follow ACME ${own} --from 1 --count 1`, /hello/],
   [`follow ACME ${own} --to latest`, /hello/],
   [`follow ACME ${own} --since 2020-01-01T00:00Z --count 1`, /hello/],
-  [`follow ACME ${own} --light ${trust} --since 2020-01-01T00:00Z --to latest --cursor @cursor`, /hello/],
+  [
+    `follow ACME ${own} --light ${trust} --since 2020-01-01T00:00Z --to latest --cursor @cursor --allow-dropped-lines`,
+    /hello/,
+  ],
   [`follow ACME --namespace acme/signed --senders @senders --light ${trust} --from 1 --count 1`, /signed/],
   [`follow ACME --light ${trust} --from 1 --to 1`, /1/],
   ['follow ACME --from 1 --count 1', needsAll],

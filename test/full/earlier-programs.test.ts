@@ -93,7 +93,7 @@ async function upgradeNode(t: TestContext, release: string): Promise<void> {
       .filter(({ kind }) => kind !== 'progress')
       .map(({ data }) => atob(data))
   const readersOf = (command: string, verifier: string) => [
-    [process.execPath, command, 'follow', '--light', '--json'],
+    [process.execPath, command, 'follow', '--light', '--items'],
     ['python3', verifier, 'follow'],
   ]
 

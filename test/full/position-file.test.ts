@@ -100,3 +100,31 @@ for (const name of Object.keys(programs))
       assert.deepEqual([code, readFileSync(cursor, 'utf8')], [1, 'of another reader'])
     })
   })
+
+it('a position is kept for a pipe only with --items or --allow-dropped-lines', async (t) => {
+  const { argsOf, cursor, output, lines } = aFolder(t)
+  const plain = [...argsOf('diseq').filter((each) => each !== '--items'), '--to', 'latest']
+  const run = (script: string, args: string[]) => {
+    rmSync(cursor, { force: true })
+    return runProgram(t, 'sh', ['-c', script, output, ...args])
+  }
+  // Without a pipe of the shell's, the output is the socket that Node connects.
+  for (const [script, args] of [
+    ['"$@" | cat', plain],
+    ['"$@"', plain],
+    ['"$@" | cat', plain.map((each) => each.replace(/^--cursor$/, '--checkpoint'))],
+  ] as const) {
+    const { out, err } = await run(script, [...args])
+    assert.match(err, /would skip the lines .*--items.*--allow-dropped-lines/)
+    assert.deepEqual([out, existsSync(cursor)], ['', false])
+  }
+  for (const flags of ['--items', '--json --allow-dropped-lines']) {
+    const { out } = await run(`"$@" ${flags} | cat`, plain)
+    assert.deepEqual([numbersOf(out.trim().split('\n')), existsSync(cursor)], [all, true])
+  }
+  await run('"$@" --json >> "$0"', plain)
+  assert.deepEqual(numbersOf(lines()), all)
+  if (process.platform !== 'linux') return
+  const journal = await run('JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/1) "$@" --json', plain)
+  assert.deepEqual(numbersOf(journal.out.trim().split('\n')), all)
+})

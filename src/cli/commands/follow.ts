@@ -55,6 +55,7 @@ interface Options extends CommonOptions, RangeOptions {
   readonly count?: number
   readonly genesis?: string
   readonly items?: true
+  readonly allowDroppedLines?: true
   readonly raw?: true
   readonly date?: true
   readonly evidence: string
@@ -122,6 +123,10 @@ export function addFollowCommand(program: Command, context: Context): void {
     .option(
       '--items',
       'with --light and --namespace: print messages, skipped messages and progress as JSON, each with its cursor',
+    )
+    .option(
+      '--allow-dropped-lines',
+      'keep a position although the output is a pipe, whose reader drops the lines that it has not handled if it fails',
     )
     .option('--evidence <file>', 'file in which to save evidence of a fork', 'diseq-fork.json')
     .action((options: Options & NamespaceOptions) =>
@@ -197,8 +202,20 @@ function checkOptions(options: Options, terminal: Terminal): void {
       terminal.note(`Note: the namespace ${formatText(JSON.stringify(name))} starts or ends with whitespace.`)
   requirePeriod(options)
   if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
+  requireNoDroppedLines(options, terminal)
   if (typeof to === 'number' && typeof from === 'number' && from > to)
     throw new UsageError(`--to ${to} is before --from ${from}`)
+}
+
+/** A pipe accepts lines before its reader has handled them, so the stored position would pass them. With `--items`, the
+ *  reader gets each cursor, and can resume from its own. @throws UsageError */
+function requireNoDroppedLines(options: Options, terminal: Terminal): void {
+  const { cursor, checkpoint, light, selected } = options
+  const storesPosition = light && selected !== undefined && (cursor ?? checkpoint) !== undefined
+  if (!storesPosition || !terminal.isPiped || options.items || options.allowDroppedLines) return
+  throw new UsageError(
+    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), pass --items and resume from the last cursor that the reader has handled, or pass --allow-dropped-lines`,
+  )
 }
 
 type Reader = Pick<

@@ -620,7 +620,7 @@ test("root refuses its own home or backup in another user's directory", { skip }
     ['restore', copy, '--home', join(folder, 'new')],
     ['backup', copy, '--home', home],
     ['debug', 'dump', '--output', join(other, 'dump'), '--home', home],
-    ['follow', '--light', '--namespace', 'log', '--cursor', join(other, 'cursor'), ...client],
+    ['follow', '--light', '--items', '--namespace', 'log', '--cursor', join(other, 'cursor'), ...client],
     ['follow', '--light', '--checkpoint', join(ofRoot, 'checkpoint'), ...client],
     ['import', join(other, 'rows.txt'), ...client],
   ]
