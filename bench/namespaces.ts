@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer } from '../src/api/index.ts'
-import { namespacePorts } from '../src/node/api/namespace-view.ts'
+import { namespacePorts, type Sources } from '../src/node/api/namespace-view.ts'
 import { ChainStore, LevelStore, NamespaceIndex } from '../src/storage/index.ts'
 import { allSegments } from '../src/storage/namespaces/records.ts'
 import { FakeNode } from '../test/support/api-node.ts'
@@ -15,6 +15,8 @@ import './steal-time.ts'
 const blockCount = Number(process.argv[2] ?? 100_000)
 const quietEvery = Math.floor(blockCount / 100)
 const repeats = 21
+/** The fixture's blocks are dated in 1970, which the API would take for a duration. */
+const startMs = Date.UTC(2026, 0)
 
 async function writeChain(level: LevelStore): Promise<void> {
   // A sync for each block would take most of the time.
@@ -45,7 +47,15 @@ async function buildIndex(level: LevelStore): Promise<void> {
 async function read(level: LevelStore): Promise<void> {
   const store = await ChainStore.open({ store: level, genesis })
   const tipHeight = () => store.tip.height
-  const ports = namespacePorts({ store, index: new NamespaceIndex(level, store), tipHeight })
+  const dated: Sources['store'] = {
+    firstHeight: store.firstHeight,
+    checkedMessagesAt: store.checkedMessagesAt.bind(store),
+    async readHeader(height) {
+      const found = await store.readHeader(height)
+      return found && { ...found, header: { ...found.header, time: startMs + found.header.time } }
+    },
+  }
+  const ports = namespacePorts({ store: dated, index: new NamespaceIndex(level, store), tipHeight })
   const server = createServer(Object.assign(new FakeNode(), ports, { tipHeight }))
   const address = await server.app.listen({ host: '127.0.0.1', port: 0 })
   await fetch(`${address}/health/live`)
@@ -53,7 +63,7 @@ async function read(level: LevelStore): Promise<void> {
     ['the 100 messages of the quiet namespace', '/quiet/messages', 100],
     [
       '100 messages of the busy one, from a time',
-      `/busy/messages?since=${1_000 + Math.floor(blockCount / 2)}`,
+      `/busy/messages?since=${startMs + 1_000 + Math.floor(blockCount / 2)}`,
       100,
     ],
     ['its newest 1,000', '/busy/messages?order=desc&limit=1000', 1_000],

@@ -17,13 +17,14 @@ const blockCount = Number(process.argv[2] ?? 3_000_000)
 const customers = [1, 100, 1_000, 10_000]
 const data = new Uint8Array(200)
 const repeats = 5
+const startMs = Date.UTC(2026, 0)
 /** Larger flushes than a node's only make the build faster. */
 const flushAt = { runs: 200_000, blocks: 200_000, messages: 200_000 }
 
 const chain = {
   firstHeight: 1,
   tip: { height: blockCount },
-  readHeader: async (height: number) => ({ header: { time: height } }),
+  readHeader: async (height: number) => ({ header: { time: startMs + height } }),
   readHeaders: async () => [],
   readMessages: async (height: number) => {
     const size = customers[height % customers.length] ?? 1
@@ -47,7 +48,7 @@ async function read(level: LevelStore): Promise<void> {
   const address = await server.app.listen({ host: '127.0.0.1', port: 0 })
   await fetch(`${address}/health/live`)
   // Both ends lie within every namespace's history, which is the expensive case.
-  const [since, until] = [0.1 * blockCount, 0.9 * blockCount]
+  const [since, until] = [startMs + 0.1 * blockCount, startMs + 0.9 * blockCount]
   console.log('| namespaces | first | median |\n| --- | --- | --- |')
   for (const size of customers) {
     const times: number[] = []

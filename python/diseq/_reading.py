@@ -17,8 +17,9 @@ from ._items import Cursor, Item, item_of
 from ._messages import require_namespace
 from ._node import Node
 from ._tasks import Calls
-from ._verifier.consumer import Consumer, time_of, until_of
+from ._verifier.consumer import Consumer
 from ._verifier.failover import once_a_minute
+from ._verifier.periods import time_of, until_of
 from ._verifier.refusals import Refused
 from ._verifier.senders import senders_in
 from ._verifier.subjects import subject_of as parse_subject

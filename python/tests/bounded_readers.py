@@ -32,10 +32,18 @@ class BoundedReaders(unittest.TestCase):
 
     def test_a_period_without_a_later_block_fails(self) -> None:
         client = client_of('good')
-        with self.assertRaisesRegex(diseq.Error, 'proven up to block 7 '):
+        with self.assertRaisesRegex(diseq.Error, 'proven up to block 7 .*emptyBlockIntervalMs'):
             next(client.consume('log', until=datetime(2200, 1, 1, tzinfo=UTC)))
         with self.assertRaisesRegex(ValueError, 'either'):
             client.consume('log', until=ENTRIES[0].time, last=3)
+
+    def test_a_block_that_is_dated_in_the_future_ends_no_period(self) -> None:
+        until = ENTRIES[-1].time
+        with mock.patch('diseq._verifier.periods.now_ms', return_value=until - 60_000):
+            self.assertTrue(list(client_of('good').consume('log', until=until)))
+        with mock.patch('diseq._verifier.periods.now_ms', return_value=until - 60_001):
+            items = client_of('good').consume('log', until=until)
+            self.assertRaisesRegex(diseq.Error, 'cannot prove the end of the period', list, items)
 
     @mock.patch('diseq._verifier.consumer.Consumer.last_before_until', mock.AsyncMock(return_value=7))
     def test_a_period_fails_if_a_rollback_has_given_its_heights_to_later_blocks(self) -> None:

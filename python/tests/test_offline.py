@@ -7,6 +7,7 @@ import pickle
 import re
 import tempfile
 import unittest
+from argparse import ArgumentTypeError
 from dataclasses import replace
 from datetime import date, datetime
 from pathlib import Path
@@ -19,8 +20,8 @@ import diseq
 from diseq import Client, Message, Sender, Trust
 from diseq._items import item_of
 from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, to_json
-from diseq._verifier.consumer import time_of
-from diseq._verifier.follow_command import time_option
+from diseq._verifier.options import time_option
+from diseq._verifier.periods import time_of
 from diseq._verifier.tokens import read_tokens
 
 VECTORS = json.loads((Path(__file__).parents[2] / 'test/vectors/signed-messages.json').read_bytes())
@@ -117,6 +118,14 @@ class Offline(unittest.TestCase):
 
     def test_a_date_starts_at_midnight_in_utc(self) -> None:
         self.assertEqual([time_of(date(2030, 1, 31)), time_option(' 2030-01-31')], [1_896_048_000_000] * 2)
+
+    def test_bounds_are_parsed_as_the_node_parses_them(self) -> None:
+        bounds = json.loads((Path(__file__).parents[2] / 'test/data/period-bounds.json').read_text('utf-8'))
+        for text, ms in bounds['accepted'].items():
+            self.assertEqual([time_option(text), time_of(ms)], [ms, ms], text)
+        for text, cause in bounds['refused'].items():
+            with self.assertRaisesRegex(ArgumentTypeError, cause, msg=text):
+                time_option(text)
 
     def test_a_token_may_be_written_as_a_variable(self) -> None:
         for line in 'DISEQ_TOKEN=a=', 'export DISEQ_TOKEN="a="\r', " DISEQ_TOKEN='a=' # Acme":

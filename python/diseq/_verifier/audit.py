@@ -2,19 +2,15 @@
 
 import math
 from collections import Counter
-from datetime import datetime, timedelta
 
 from .headers import demand_checkpoint, demand_child
 from .namespace_proofs import read_blocks
+from .periods import IDLE_CHAIN_ADVICE, demand_not_ahead, time_text
 from .proofs import verify
 from .refusals import demand
 from .senders import judge_sender
 from .strict_json import has, parse_json
 from .subjects import NAMESPACE_PROOF, SELECTION_PROOF, SPAN_PROOF, demand_subject, subject_in
-
-
-def time_text(ms: int) -> str:
-    return (datetime(1970, 1, 1) + timedelta(milliseconds=ms)).isoformat(' ', 'milliseconds') + 'Z'
 
 
 class Audit:
@@ -26,6 +22,8 @@ class Audit:
         self.since, self.until, self.start = since or 0, math.inf if until is None else until, None
         self.senders, self.last, self.reasons = senders, None, Counter()
         self.last_messages, self.may_overlap = [], False
+        # The first block at or after `until`.
+        self.end = None
 
     def begin_export(self):
         """The exports of consecutive periods share the blocks that prove their common end."""
@@ -62,6 +60,7 @@ class Audit:
         for block in blocks:
             if block.header:
                 demand_checkpoint(self.checkpoint, block.header, 'other-block')
+        self.end = self.end or next((block for block in blocks if block.time >= self.until), None)
         entries = (self.entry_of(block, *each) for block in blocks if self.since <= block.time < self.until for each in block.messages)
         return list(filter(None, entries))
 
@@ -97,4 +96,6 @@ class Audit:
         demand(pinned >= self.first, 'incomplete', 'the checkpoint is older than the export')
         bound, time = ('start', self.since) if self.until == math.inf else ('end', self.until)
         why = 'no block proves the %s of the period: the export is proven up to block %d (%s)' % (bound, end, time_text(self.last['time']))
-        demand(self.last['time'] >= time, 'incomplete', why)
+        demand(self.last['time'] >= time, 'incomplete', why + ('. %s, and export again' % IDLE_CHAIN_ADVICE) * (bound == 'end'))
+        if self.end:
+            demand_not_ahead(self.end, 'incomplete')

@@ -4,10 +4,10 @@ import json
 import sys
 from tempfile import SpooledTemporaryFile
 
-from .audit import Audit, time_text
+from .audit import Audit
 from .files import open_text, read_file, within_limit
-from .follow_command import time_option
-from .options import add_subject_options, demand_file_names, parser_of, subject_options
+from .options import add_subject_options, demand_file_names, parser_of, subject_options, time_option
+from .periods import time_text
 from .refusals import demand, naming, printable, quoted
 from .senders import SKIP_WORDS, count_text, read_senders
 from .sent_json import read_sent_file

@@ -3,10 +3,8 @@
 import math
 import queue
 import threading
-from datetime import date, datetime, timedelta, timezone
 from functools import lru_cache, partial
 
-from .audit import time_text
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
 from .iterators import ResumableIterator
@@ -14,6 +12,7 @@ from .latest import CatchUp, highest_above, latest_height, watching_lag
 from .limits import POLL_SECONDS
 from .node import Node, Page, may_jump
 from .pacing import Attempt, Paging
+from .periods import IDLE_CHAIN_ADVICE, demand_not_ahead, now_ms, time_of, time_text, until_of
 from .private_loop import PrivateLoop
 from .refusals import Refused, demand, naming
 from .senders import judge_senders, listed_verdict
@@ -22,30 +21,6 @@ from .subjects import subject_of
 from .tasks import sleep
 from .trust import Trust
 from .typos import typo_warnings
-
-
-def time_of(since, name: str = 'since') -> int:
-    """Milliseconds since the Unix epoch, from these, a datetime with a time zone, or a date in UTC. Raises ValueError."""
-    if isinstance(since, date) and not isinstance(since, datetime):
-        since = datetime(since.year, since.month, since.day, tzinfo=timezone.utc)
-    if isinstance(since, datetime) and since.utcoffset() is not None:
-        return max(0, (since - datetime(1970, 1, 1, tzinfo=timezone.utc)) // timedelta(milliseconds=1))
-    # Anything else before 2001 or after 2286 is more likely seconds or a date.
-    if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
-        return since
-    hint = '; this looks like seconds' if isinstance(since, (int, float)) and 10**9 <= since < 10**10 else ''
-    raise ValueError(name + ': expected a time with a time zone, or milliseconds since the Unix epoch' + hint)
-
-
-def until_of(until, since, last):
-    """The argument `until` in milliseconds, or None. Raises ValueError."""
-    if until is None:
-        return None
-    if last not in (None, math.inf):
-        raise ValueError('until: give either this argument or last')
-    if time_of(until, 'until') < time_of(since or 0):
-        raise ValueError('until: it is before since')
-    return time_of(until, 'until')
 
 
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
@@ -159,10 +134,11 @@ class Consumer:
             ask = partial(tied_page, anchor=anchor, namespace=self.namespace, start=height + 1, last=height + 1, pins=pins, paging=None)
             page, _ = await self.failover.first_answer(ask)
             if page.blocks[-1].time >= self.until:
+                demand_not_ahead(page.blocks[-1], 'behind')
                 return height
             anchor = anchor.with_checkpoint(page.trust.checkpoint_at(page.blocks[-1].header))
-        why = 'no block proves the end of the period: the chain is proven up to block %d (%s). An idle chain makes no blocks, so send any message after that end'
-        raise Refused('behind', why % (height, time_text(anchor.checkpoint['time'])))
+        why = 'no block proves the end of the period: the chain is proven up to block %d (%s). %s'
+        raise Refused('behind', why % (height, time_text(anchor.checkpoint['time']), IDLE_CHAIN_ADVICE))
 
     async def begin(self) -> None:
         if self.until is not None:
@@ -244,7 +220,7 @@ class Consumer:
             if is_last and page.blocks:
                 self.anchor, self.start = self.trust.with_checkpoint(cursor['checkpoint']), cursor['checkpoint']['height'] + 1
             # There is no progress before a start that is still to come.
-            has_begun = cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc))
+            has_begun = cursor['number'] > 1 or self.since <= now_ms()
             is_shown = has_begun and not (is_last and self.is_lag_in_doubt)
             remainder = {'page': None} if is_last else {'rest': rest}
             # A signal handler cannot run in the middle of this call, as it could between assignments.

@@ -1,19 +1,16 @@
 """`diseq-verify follow`."""
 
-import argparse
 import json
 import math
 import os
-import re
 import sys
 from contextlib import ExitStack
-from datetime import date, datetime
 
-from .consumer import consume, time_of
+from .consumer import consume
 from .failover import once_a_minute
 from .files import read_file
 from .follow_output import CursorFile, ends_within_line, write_whole
-from .options import add_subject_options, demand_file_names, parser_of, subject_options
+from .options import add_subject_options, demand_file_names, parser_of, subject_options, time_option
 from .refusals import demand
 from .senders import senders_in
 from .sent_json import read_sent_file
@@ -24,16 +21,6 @@ from .trust import read_genesis
 
 def height_or_latest(text: str):
     return text if text == 'latest' else int(text)
-
-
-def time_option(text: str) -> int:
-    text = text.strip()
-    try:
-        if re.fullmatch('[0-9]{4}-[0-9]{2}-[0-9]{2}', text):
-            return time_of(date.fromisoformat(text))
-        return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
-    except ValueError:
-        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, a date, or milliseconds since the Unix epoch') from None
 
 
 def run_follow(arguments):

@@ -2,6 +2,7 @@
 
 import argparse
 
+from .periods import parse_bound
 from .refusals import Refused, demand
 from .subjects import subject_of
 
@@ -20,6 +21,13 @@ def parser_of(command: str, description: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
     parser.register('action', None, Store)
     return parser
+
+
+def time_option(text: str) -> int:
+    try:
+        return parse_bound(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def demand_file_names(options, *names):

@@ -1,6 +1,6 @@
 // The path and query parameters that several `/v1` routes take: their schemas, and how to parse them.
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { maxNamespaceBytes, parseTime } from '../../codec/index.ts'
+import { maxNamespaceBytes, parseDateOrTime } from '../../codec/index.ts'
 import { ApiError } from '../errors.ts'
 import { patterns } from '../schemas/patterns.ts'
 
@@ -32,15 +32,18 @@ export function heightOf(text: string): number {
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER)
 }
 
+export const timeFormats =
+  'RFC 3339 with a time zone, a date (00:00 UTC), or milliseconds since the Unix epoch'
+
 export const sinceParam = {
   type: 'string',
-  description:
-    'Only blocks at or after this time: RFC 3339 with a time zone, or milliseconds since the Unix epoch. Repeat it with each page or reconnection, because a node may still lack earlier blocks.',
+  description: `Only blocks at or after this time: ${timeFormats}. Repeat it with each page or reconnection, because a node may still lack earlier blocks.`,
 } as const
 
 /** @throws ApiError if the text is not what `sinceParam` describes. */
 export function timeOf(text: string, parameter = 'since'): number {
-  const time = parseTime(text)
+  // Query decoding turns an offset's unescaped `+` into a space. Without the `T`, that could be a second time of day.
+  const time = parseDateOrTime(text.replace(/(?<=\dT[\d:.,]{4,20}) (?=\d\d(?::?\d\d)?$)/i, '+'))
   if (!time.ok)
     throw new ApiError('invalid-parameter', `The parameter ${parameter} is invalid: ${time.reason}.`)
   return time.value

@@ -9,7 +9,15 @@ import { jsonBytes, onDemand } from '../pieces.ts'
 import type { UsagePage, UsagePeriod } from '../ports.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, text } from '../schemas/shared.ts'
-import { heightOf, listNamespaces, numberOf, numberText, requireNamespace, timeOf } from './parameters.ts'
+import {
+  heightOf,
+  listNamespaces,
+  numberOf,
+  numberText,
+  requireNamespace,
+  timeFormats,
+  timeOf,
+} from './parameters.ts'
 import { sendJson } from './replies.ts'
 
 const limits = { fallback: 10_000, max: 10_000 }
@@ -27,7 +35,6 @@ interface Query {
 }
 
 const name = { ...text, maxLength: maxNamespaceBytes }
-const timeFormats = 'RFC 3339 with a time zone, or milliseconds since the Unix epoch'
 const query = {
   namespace: listOf(
     { ...text, minLength: 1, maxLength: maxNamespaceBytes + 1 },
@@ -49,27 +56,36 @@ const amount = {
   messages: integer,
   bytes: { ...integer, description: "The length of the messages' `data`, decoded." },
 }
-const page = objectOf<UsagePage>({
-  patterns: listOf(text, { description: 'The names and patterns that were counted.' }),
-  namespaces: listOf(objectOf({ namespace: text, ...amount }), {
-    description: 'Those with messages in the period, sorted by UTF-8 bytes.',
-  }),
-  total: objectOf(amount, { description: 'The sum of this page.' }),
-  next: nullable({
-    ...text,
-    description: "Null on the last page. Otherwise pass it as `after`, with this page's `from` and `to`.",
-  }),
-  from: { ...integer, description: 'The first block that was counted.' },
-  to: { ...integer, description: 'The last block that was counted; below `from` if there is none.' },
-  isPruned: {
-    type: 'boolean',
-    description: 'True if the period starts before `from`, in blocks that this node has pruned.',
+const page = objectOf<UsagePage>(
+  {
+    patterns: listOf(text, { description: 'The names and patterns that were counted.' }),
+    namespaces: listOf(objectOf({ namespace: text, ...amount }), {
+      description: 'Those with messages in the period, sorted by UTF-8 bytes.',
+    }),
+    total: objectOf(amount, { description: 'The sum of this page.' }),
+    next: nullable({
+      ...text,
+      description: "Null on the last page. Otherwise pass it as `after`, with this page's `from` and `to`.",
+    }),
+    from: { ...integer, description: 'The first block that was counted.' },
+    to: { ...integer, description: 'The last block that was counted; below `from` if there is none.' },
+    isPruned: {
+      type: 'boolean',
+      description: 'True if the period starts before `from`, in blocks that this node has pruned.',
+    },
+    isOpen: {
+      type: 'boolean',
+      description:
+        "True if this node's chain has not reached the end of the period, so the figures may grow. A block that is dated more than a minute in the future ends no period.",
+    },
+    endTime: {
+      ...integer,
+      description:
+        'The time of the block that ends the period at `until`, if there is one. Do not bill the period if that is in your future.',
+    },
   },
-  isOpen: {
-    type: 'boolean',
-    description: "True if this node's chain has not reached the end of the period, so the figures may grow.",
-  },
-})
+  { optional: ['endTime'] },
+)
 
 export function registerUsageRoute(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {

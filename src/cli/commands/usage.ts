@@ -1,6 +1,7 @@
 // `diseq usage`: the messages and bytes that namespaces added to the chain in a period.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client, type Usage } from '../../client/index.ts'
+import { idleChainAdvice } from '../../client/reading/period-end.ts'
 import { type CommonOptions, type Context, integerOption, newCommand, timeOrDateOption } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { escapeName } from '../../client/core/names.ts'
@@ -69,7 +70,7 @@ async function printUsage(options: Options, { terminal }: Context): Promise<void
   // A node that lags looks the same as a period that has not ended, and its figures would make too small a bill.
   if (usage.isOpen && (until ?? to) !== undefined)
     throw new Failure(
-      `the period is incomplete, because no node has a block after ${usage.to}; ask a node that is up to date, send a message if the chain is idle, or give only a start (--since or --from) for the figures so far`,
+      `the period is incomplete, because no node has a block after ${usage.to}; ask a node that is up to date, or give only a start (--since or --from) for the figures so far. ${idleChainAdvice}`,
     )
   const lines = options.json ? [JSON.stringify(usage)] : options.csv ? csvOf(usage) : tableOf(usage)
   for (const line of lines) terminal.print(line)

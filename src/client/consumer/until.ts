@@ -5,6 +5,7 @@ import { ClientError, worstOf } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
 import { type CallContext, callContextOf } from '../core/options.ts'
 import { type Cancellable, withSignal } from '../core/retries.ts'
+import { idleChainAdvice, requireNotAhead } from '../reading/period-end.ts'
 import { fetchHeaders } from '../verifying/fetch-proof.ts'
 import { KnownSets } from '../verifying/known-sets.ts'
 import { knownBlockOf, type Subject, startOf } from './cursor.ts'
@@ -13,7 +14,7 @@ import type { FollowerOptions } from './options.ts'
 import { stepsAfter } from './pages.ts'
 
 /** The first block at or after a time. @param subject what the caller reads; undefined for whole blocks.
- *  @throws ClientError `busy` if there is none yet. */
+ *  @throws ClientError `busy` if there is none yet, or it is dated in the future. */
 export async function firstBlockAt(
   options: FollowerOptions & Cancellable,
   subject: Subject | undefined,
@@ -68,9 +69,11 @@ async function search(context: CallContext, trust: Trust, time: number): Promise
       sets.trust,
       answer.headers.find(({ header }) => header.time >= time) ?? answer.block,
     )
-    if (block.time >= time) return block
+    if (block.time < time) continue
+    requireNotAhead(block, node)
+    return block
   }
   const [end, proven] = [time, block.time].map((ms) => new Date(ms).toISOString())
-  const sentence = `no block proves the end of the period, ${end}: the chain is proven up to block ${block.height} (${proven}). An idle chain makes no blocks, so send any message after that end`
+  const sentence = `no block proves the end of the period, ${end}: the chain is proven up to block ${block.height} (${proven}). ${idleChainAdvice}`
   throw new ClientError('busy', sentence, { node })
 }

@@ -148,7 +148,8 @@ export class ReadClient {
 
   /** The messages and bytes that namespaces added to the chain in a period, from the node that has most of it. Check
    *  `isOpen` before you bill them.
-   *  @throws ClientError with status 410 if every node has pruned the start of the period. */
+   *  @throws ClientError with status 410 if every node has pruned the start of the period; `busy` if the block after the
+   *  period is dated more than a minute in the future. */
   usage(options: UsageOptions & Cancellable = {}): Promise<Usage> {
     return readUsage(withSignal(this.#context, options), options)
   }

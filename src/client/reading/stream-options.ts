@@ -1,6 +1,6 @@
 // The options of `Client.stream`. They take the same forms as those of `Client.read`, and anything else is an error,
 // because a comparison with a value that is not a number would drop every block.
-import { parseDateOrTime } from '../../codec/index.ts'
+import { boundOf, parseDateOrTime } from '../../codec/index.ts'
 import type { ClientError } from '../core/errors.ts'
 import { nameOf } from '../core/names.ts'
 import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
@@ -92,9 +92,10 @@ export function rangeOf(options: FollowOptions): StreamRange {
 export function timeOf(value: FollowOptions['since'], option = 'since'): number | undefined {
   if (value === undefined) return undefined
   const ms = typeof value === 'string' ? Number.NaN : Number(value)
-  // The parser names the usual mistakes: a duration, seconds and microseconds. A Date can only have been made from seconds.
-  const isPlain = value instanceof Date ? ms < 1e9 || ms >= 1e10 : ms <= 0 || ms >= 1e12
-  if (isPlain && Number.isFinite(ms) && ms < 1e15) return ms
+  // The parser names the usual mistakes: a duration, seconds, microseconds and the digits of a date. A Date can only
+  // have been made from seconds.
+  const isPlain = value instanceof Date ? ms < 1e9 || ms >= 1e10 : ms <= 0 || (ms >= 1e12 && ms < 1e13)
+  if (isPlain && Number.isFinite(ms) && ms < 1e15) return boundOf(ms)
   const time = parseDateOrTime(String(Number.isFinite(ms) ? Math.floor(ms) : value))
   if (time.ok) return time.value
   throw new RangeError(`${option}: ${time.reason}`)

@@ -8,6 +8,7 @@ import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { Coverage, type End } from './coverage.ts'
+import { requireNotAhead } from './period-end.ts'
 import { timeOf } from './stream-options.ts'
 
 export interface UsageOptions {
@@ -27,6 +28,8 @@ export interface UsageOptions {
 interface Page {
   readonly usage: Usage
   readonly next: string | null
+  /** The time of the block that ends the period at `until`. */
+  readonly endTime?: number | undefined
   readonly node: string
 }
 
@@ -54,6 +57,7 @@ export async function readUsage(context: CallContext, options: UsageOptions): Pr
       `${first.node} has pruned the blocks before ${from}, so the period is incomplete; add a node that keeps all history, or count from block ${from} on`,
       { node: first.node, status: 410, problemCode: 'pruned' },
     )
+  if (first.endTime !== undefined) requireNotAhead({ height: to + 1, time: first.endTime }, first.node)
   const pages = [first.usage]
   for (let { next } = first; next !== null;) {
     // Every page counts the same blocks, whichever node serves it.
@@ -86,11 +90,11 @@ function askPage(coverage: Coverage, options: UsageOptions, after?: string): Pro
   return coverage.first(
     async (context) => {
       const reply = await requestJson(context, { path: `/v1/usage?${query}` })
-      const { next, ...usage } = bodyOf<Usage & Pick<Page, 'next'>>(reply, 'total')
+      const { next, endTime, ...usage } = bodyOf<Usage & Pick<Page, 'next' | 'endTime'>>(reply, 'total')
       const lacks = { oldest: usage.isPruned, newest: usage.isOpen }
       const ends = (['oldest', 'newest'] satisfies End[]).filter((end) => lacks[end])
       const range = { firstHeight: usage.isPruned ? usage.from : Infinity, height: usage.to }
-      return { answer: { usage, next, node: reply.node }, ...range, notReady: reply.notReady, ends }
+      return { answer: { usage, next, endTime, node: reply.node }, ...range, notReady: reply.notReady, ends }
     },
     { last: after === undefined ? undefined : to },
   )

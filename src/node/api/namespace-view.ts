@@ -1,7 +1,7 @@
 // Implements the API's ports on the namespace index: namespaces as logs, and their usage. Positions come from the index,
 // messages from their blocks.
 import type { LogMessage, LogQuery, NamespacePort, UsagePort, UsageQuery } from '../../api/index.ts'
-import { messageIdOf } from '../../codec/index.ts'
+import { canEndPeriod, messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import {
   type ChainStore,
@@ -120,23 +120,27 @@ export function usagePorts(sources: Sources): UsagePort {
     usage: (query, pace) =>
       index.queryTotals(async (view) => {
         const tip = tipHeight()
-        const { first, last } = await blocksOf({ ...sources, tipHeight: () => tip }, query)
+        const { first, last, endTime } = await blocksOf({ ...sources, tipHeight: () => tip }, query)
         // The block after the period counts too, because its time is what ends the period.
         if (view.height < Math.min(tip, last + 1)) return undefined
         const range = { from: Math.max(first, view.firstHeight), to: Math.min(last, tip) }
         const { namespaces, next } = await findUsage(view, { ...query, ...range }, pace)
-        const gaps = { isPruned: first < view.firstHeight, isOpen: last > tip }
-        return { namespaces, total: sumOf(namespaces), next, ...range, ...gaps }
+        const isOpen = last > tip || (endTime !== undefined && !canEndPeriod(endTime, Date.now()))
+        const ends = { isPruned: first < view.firstHeight, isOpen, ...(endTime !== undefined && { endTime }) }
+        return { namespaces, total: sumOf(namespaces), next, ...range, ...ends }
       }),
   }
 }
 
-/** The first and last block of a period. `last` is above the tip if later blocks may belong to it. */
+/** The first and last block of a period. `last` is above the tip if later blocks may belong to it. `endTime` is that of
+ *  the block after `last`, if `until` ends the period there. */
 async function blocksOf(
   sources: Sources,
   { from = 1, to = Infinity, since, until }: UsageQuery,
-): Promise<{ first: Height; last: Height }> {
+): Promise<{ first: Height; last: Height; endTime?: TimeMs | undefined }> {
   const start = since === undefined ? 1 : await heightAt(sources, since)
   const end = until === undefined ? Infinity : await heightAt(sources, until)
-  return { first: Math.max(from, start), last: Math.min(to, end > sources.tipHeight() ? Infinity : end - 1) }
+  const first = Math.max(from, start)
+  if (end > Math.min(sources.tipHeight(), to)) return { first, last: to }
+  return { first, last: end - 1, endTime: (await sources.store.readHeader(end))?.header.time }
 }

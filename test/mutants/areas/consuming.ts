@@ -229,6 +229,11 @@ export default [
     killedBy: 'a period yields no later message after a rollback',
   },
   {
+    name: 'future-block-ends-period',
+    patch: { file: 'client/consumer/until.ts', from: 'requireNotAhead(block, node)', to: '' },
+    killedBy: 'a block that is dated more than a minute ahead ends no period',
+  },
+  {
     name: 'one-node-rejects-final-message',
     patch: {
       file: 'client/reading/read-client.ts',

@@ -4,7 +4,7 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'usage-counted-the-block-at-until',
-    patch: { file: 'node/api/namespace-view.ts', from: 'Infinity : end - 1', to: 'Infinity : end' },
+    patch: { file: 'node/api/namespace-view.ts', from: 'last: end - 1', to: 'last: end' },
     killedBy: 'a period includes its start and excludes its end',
   },
   {

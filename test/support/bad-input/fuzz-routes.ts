@@ -46,7 +46,7 @@ export const requests: readonly (readonly [line: string, type: string, body: str
   ['GET /v1/namespace-messages?namespace=a&since=2030-01-31T12:00:00Z', '', ''],
   ['GET /v1/namespaces?prefix=a&after=ab&limit=2', '', ''],
   [
-    'GET /v1/usage?namespace=a*&prefix=b&since=1&until=2030-01-31T12:00:00Z&from=1&to=2&after=a&limit=2',
+    'GET /v1/usage?namespace=a*&prefix=b&since=0&until=2030-01-31T12:00:00Z&from=1&to=2&after=a&limit=2',
     '',
     '',
   ],

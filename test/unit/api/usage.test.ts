@@ -101,6 +101,16 @@ test('a period includes its start and excludes its end, so adjacent periods coun
   }
 })
 
+test("a period stays open if the block after it is dated in the node's future", async (t) => {
+  const { count, get } = await aServer(t)
+  const clock = t.mock.method(Date, 'now', () => timeOf(3) - 60_000)
+  assert.equal(await count(`until=${timeOf(3)}`), '7 in 1-2')
+  assert.equal((await get(`/v1/usage?until=${timeOf(3) - 1}`)).json().endTime, timeOf(3))
+  clock.mock.mockImplementation(() => timeOf(3) - 60_001)
+  assert.equal(await count(`until=${timeOf(3)}`), '7 in 1-2 open')
+  assert.equal(await count(`until=${timeOf(3)}&to=2`), '7 in 1-2')
+})
+
 test('usage says if the end of the period is not reached, or its start is pruned', async (t) => {
   const { count, prune } = await aServer(t)
   assert.equal(await count(`until=${timeOf(5)}`), '127 in 1-4')
@@ -201,8 +211,16 @@ Counted acme/* shared in blocks 1 to 4.
   for (const end of ['--month=2023-11', '--until=2023-11-15', '--to=6']) {
     const open = await usage(end, '--csv')
     assert.deepEqual([open.code, open.out.trim()], [1, ''])
-    assert.match(open.err, /the period is incomplete, because no node has a block after 5/)
+    assert.match(
+      open.err,
+      /the period is incomplete, because no node has a block after 5.*emptyBlockIntervalMs/,
+    )
   }
+  const clock = t.mock.method(Date, 'now', () => timeOf(3) - 60_001)
+  const ahead = await usage('--until', String(timeOf(3)), '--csv')
+  clock.mock.restore()
+  assert.match(`${ahead.code} ${ahead.out.trim()} ${ahead.err}`, /^1 {2}.*block 3 cannot prove the end/)
+  assert.equal(JSON.parse((await usage('--since', '2000-01-01', '--to', '4', '--json')).out).from, 1)
   assert.equal((await usage('--to', '5')).code, 0)
   assert.equal(JSON.parse((await usage('--until', '2023-11-14', '--json')).out).total.messages, 0)
   assert.match((await usage('--since', '2023-02-30')).err, /no such date/)

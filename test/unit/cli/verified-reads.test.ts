@@ -13,7 +13,7 @@ import { ReadingNode } from '../../support/chains/reading-node.ts'
 import { logChain, sendersText } from '../../support/consuming.ts'
 import { diseq } from '../../support/operators.ts'
 import { chainOf } from '../../support/proven-chain.ts'
-import { lacksPython, pythonVerifier } from '../../support/python.ts'
+import { lacksPython, pythonFolder, pythonVerifier } from '../../support/python.ts'
 import { tempDir } from '../../support/scope.ts'
 import { runProgram } from '../../support/spawn.ts'
 
@@ -226,8 +226,12 @@ test('an audit proves both ends of a period, and names what is wrong with a file
   assert.match(await audit(exported, '--since', await timeOf(5, 1)), /^1 none .*start .* up to block 5 /)
   assert.match(
     await audit(exported, '--since', await timeOf(3), '--until', await timeOf(5, 1)),
-    /^1 none .*proven up to block 5 /,
+    /^1 none .*proven up to block 5 .*emptyBlockIntervalMs/,
   )
+  const behind = `import sys, diseq_verify as v; v.now_ms = lambda: ${new Date(await timeOf(5, -60_001)).getTime()}; sys.exit(v.main())`
+  const args = ['-B', '-c', behind, 'audit', ...genesis, ...inNamespace, ...period, file('export')]
+  const early = await runProgram(t, 'python3', args, { cwd: pythonFolder })
+  assert.match(`${early.code} ${early.out} ${early.err}`, /^1 {2}.*block 5 cannot prove the end/)
   assert.match(await audit(JSON.stringify(JSON.parse(exported), null, 2)), /^1 none .*one proof per line/)
   assert.match(await audit(Buffer.from(exported, 'utf16le')), /^1 none .*byte order mark/)
 })

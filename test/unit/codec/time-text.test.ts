@@ -9,7 +9,6 @@ test('a time is RFC 3339 with a zone, as people write it, or milliseconds', () =
     '2030-01-31t12:00z',
     '2030-01-31 12:00:00.000999 UTC',
     '2030-01-31T13:00:00+01:00',
-    '2030-01-31T13:00:00 01:00',
     '2030-01-31 06:30:00 -0530',
     '2030-01-31 14:00:00+02',
     '20300131T120000Z',
@@ -34,6 +33,7 @@ test('anything else is refused with its cause', () => {
     ...'2030 203001 300131 20300131 31012030 01312030 203001311200 300131120000 20300131120000'
       .split(' ')
       .map((digits) => [digits, /looks like a date/] as const),
+    ['2030-01-31T13:00:00 01:00', /expected a time such as/],
     ['tomorrow', /expected a time such as/],
   ] as const) {
     const parsed = parseTime(text)
