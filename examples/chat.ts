@@ -3,7 +3,6 @@
 // npx node examples/chat.ts --node http://127.0.0.1:8080 --room lobby --name ann
 //
 // It sends the lines of standard input and prints the final ones. A room is a namespace.
-import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { connect } from 'diseq'
 
@@ -33,8 +32,8 @@ async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {
 
 async function say(): Promise<void> {
   for await (const text of linesOf(process.stdin)) {
-    // Identical messages are deduplicated, so a random timestamp makes a repeated line distinct.
-    await diseq.send({ namespace, data: JSON.stringify({ name, text }), timestamp: randomInt(2 ** 32) })
+    // Identical messages are deduplicated, so each line gets an id.
+    await diseq.send({ namespace, json: { id: crypto.randomUUID(), name, text } })
   }
 }
 

@@ -1,12 +1,13 @@
 """The client for asyncio. The blocking client is a face of it."""
 
 import asyncio
+import itertools
 import math
 import os
 import secrets
 import ssl
 import time
-from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import cache, partial
@@ -49,7 +50,7 @@ class AsyncClient:
     timeout: how long a node may be silent. A call's own `timeout` limits the whole call instead.
     busy_timeout: how long to retry while nodes are busy, or are down after one has responded.
     ssl_context: for a client certificate or a private authority.
-    repeats_are_retries: a message without a timestamp that repeats an earlier one succeeds, and is sequenced once.
+    repeats_are_retries: an unsigned message that repeats an earlier one succeeds, and is sequenced once.
         By default it raises DuplicateError.
     """
 
@@ -113,7 +114,7 @@ class AsyncClient:
     async def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace.
 
-        Raises DuplicateError if it has no timestamp, and repeats an earlier message.
+        Raises DuplicateError if it is unsigned and repeats an earlier message.
         """
         with Submission(self._failover, [message], timeout) as submission:
             return (await self._session().send(submission))[0]
@@ -176,7 +177,7 @@ class AsyncClient:
     async def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
-        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
+        A message without `expires_at` gets that of `expiry`, and a new timestamp unless it has one. One with
         `expires_at` needs a timestamp of its own.
         """
         trust = self._require_proofs('sign').trust
@@ -323,7 +324,14 @@ class AsyncClient:
 
 
 def with_expiry(message: Message, expires_at: int) -> Message:
-    return replace(message, expires_at=expires_at, timestamp=message.timestamp or 1 + secrets.randbelow(2**32 - 1))
+    nonce = message.timestamp or 1 + next(_nonces_of(os.getpid())) % (2**32 - 1)
+    return replace(message, expires_at=expires_at, timestamp=nonce)
+
+
+@cache
+def _nonces_of(_process_id: int) -> Iterator[int]:
+    """Counts from a random start, because random nonces would soon collide. A forked child gets a start of its own."""
+    return itertools.count(secrets.randbits(32))
 
 
 async def _feed(sending: Sending, stream: Stream, messages: Iterable[Message]) -> None:

@@ -32,7 +32,7 @@ class Client:
     timeout: how long a node may be silent. A call's own `timeout` limits the whole call instead.
     busy_timeout: how long to retry while nodes are busy, or are down after one has responded.
     ssl_context: for a client certificate or a private authority.
-    repeats_are_retries: a message without a timestamp that repeats an earlier one succeeds, and is sequenced once.
+    repeats_are_retries: an unsigned message that repeats an earlier one succeeds, and is sequenced once.
         By default it raises DuplicateError.
     """
 
@@ -85,7 +85,7 @@ class Client:
     def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace.
 
-        Raises DuplicateError if it has no timestamp, and repeats an earlier message.
+        Raises DuplicateError if it is unsigned and repeats an earlier message.
         """
         return self._send(Submission(self._core._failover, [message], timeout))[0]
 
@@ -140,7 +140,7 @@ class Client:
     def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
-        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
+        A message without `expires_at` gets that of `expiry`, and a new timestamp unless it has one. One with
         `expires_at` needs a timestamp of its own.
         """
         trust = self._core._require_proofs('sign').trust

@@ -1,6 +1,6 @@
 """Tells a repeat, which a node would drop in silence, from the client's own resend and from the retry of a failed call.
 
-Only plain messages are judged. A timestamp or a signature shows that the sender has chosen the message's identity.
+Only unsigned messages are checked. A signed message has a nonce of its own, so its repeat is always a retry.
 """
 
 import math
@@ -66,7 +66,7 @@ class Duplicates:
             start = max(start, end)
 
     def is_judged(self, message: Message) -> bool:
-        return not (self._repeats_are_retries or message.timestamp or message.data.startswith(ENVELOPE_TAG))
+        return not (self._repeats_are_retries or message.data.startswith(ENVELOPE_TAG))
 
     def _note(self, sinces: Iterable[tuple[str, int]]) -> None:
         self._failed.update(sinces)

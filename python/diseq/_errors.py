@@ -78,7 +78,7 @@ class DeniedError(RefusedError):
 
 
 class DuplicateError(Error):
-    """Messages without a timestamp repeat earlier ones, and so would not be sequenced. `ids` are those of `stored`."""
+    """Unsigned messages repeat earlier ones, and so would not be sequenced. `ids` are those of `stored`."""
 
     duplicates: Sequence[int] = ()
     """The indexes of the repeats among the call's messages. `index` is the first."""
@@ -143,11 +143,9 @@ def duplicate(duplicates: Sequence[int], stored: Sequence[int], ids: Sequence[st
     repeats = (
         f'messages {listed} repeat earlier ones' if len(duplicates) > 1 else f'message {listed} repeats an earlier one'
     )
-    remedies = (
-        'give each message its own timestamp; if repeats are retries, pass repeats_are_retries=True to the client'
-    )
+    remedies = 'give each event an id in its data; if repeats are retries, pass repeats_are_retries=True to the client'
     others = f'; {len(stored)} of the others got stored' if stored else ''
-    error = DuplicateError(f'{repeats}{others}. To send equal data again, {remedies}', code='duplicate', node=node)
+    error = DuplicateError(f'{repeats}{others}. If they are separate events, {remedies}', code='duplicate', node=node)
     error.duplicates, error.stored, error.ids, error.index = duplicates, stored, ids, duplicates[0]
     return error
 

@@ -37,7 +37,7 @@ class Message:
     """Text is encoded as UTF-8."""
     namespace: str | None = None
     timestamp: int = 0
-    """A 32-bit nonce that distinguishes equal data. It is not a time."""
+    """A 32-bit nonce, not a time. It is too short to identify an event, so put an id in the data."""
     expires_at: int | None = None
     """The last block height that may include the message."""
 

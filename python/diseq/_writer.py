@@ -31,8 +31,8 @@ _FRESH_SECONDS = 10
 # The longest pause between two sweeps, and the pause before another handshake while nobody waits.
 _BACKGROUND_SECONDS = 1
 _MAY_MISS_REPEATS = (
-    'may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat; '
-    'give it a timestamp, or set repeats_are_retries'
+    'may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; '
+    'use another node, or set repeats_are_retries'
 )
 
 

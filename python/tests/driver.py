@@ -61,7 +61,9 @@ class Read:
 
 def begin(client: Any, call: Call) -> Any:
     messages = [
-        diseq.Message(each['text'], each.get('namespace'), each.get('timestamp', 0), each.get('expiresAt'))
+        diseq.Message(
+            each['text'].encode('latin1'), each.get('namespace'), each.get('timestamp', 0), each.get('expiresAt')
+        )
         for each in call.get('messages', [])
     ]
     timeout = call.get('timeoutMs', math.inf) / 1_000

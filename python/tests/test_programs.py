@@ -183,9 +183,10 @@ class Programs(unittest.TestCase):
 
     def test_a_source_a_log_handler_and_a_finalizer_use_the_client(self) -> None:
         self.start("""
+            nonces = iter(range(1_000))
             class Shipper(logging.Handler):
                 def emit(self, record):
-                    client.send(Message('log', timestamp=1))
+                    client.send(Message('log', timestamp=next(nonces)))
             logging.getLogger('diseq').addHandler(Shipper())
             logging.getLogger('diseq').setLevel(logging.INFO)
             client = diseq.Client([sys.argv[1].replace('http', 'https'), sys.argv[1]])

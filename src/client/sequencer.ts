@@ -56,7 +56,7 @@ export class NamespaceSequencer {
 
   /** Resolves when the transactions are on a node's disk; they become final in call order. With `isFinalAwaited` it
    *  waits for finality. Identical transactions with the same timestamp share an id and are sequenced once, so without
-   *  a timestamp or `repeatsAreRetries`, a repeat fails with `duplicate`.
+   *  `repeatsAreRetries`, a repeat fails with `duplicate`.
    *  @throws ClientError */
   async submit(
     transactions: readonly Uint8Array[] | Uint8Array,
@@ -67,7 +67,7 @@ export class NamespaceSequencer {
   }
 
   /** Like `submit`, but returns each transaction's state. `isDuplicate` marks one that was already sent with the same
-   *  timestamp; use another timestamp to sequence it again. */
+   *  timestamp, if `repeatsAreRetries` is set. */
   send(
     transactions: readonly Uint8Array[] | Uint8Array,
     { timestamp = 0, ...options }: SendOptions & { readonly timestamp?: number } = {},

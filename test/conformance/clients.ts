@@ -93,7 +93,7 @@ export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis, 
   const run = async ({ method, messages = [], name = '', timeoutMs }: Call, signal: AbortSignal) => {
     const diseq = await connecting
     const { client } = diseq
-    const all = messages.map(({ text, ...rest }) => ({ data: Buffer.from(text), ...rest }))
+    const all = messages.map(({ text, ...rest }) => ({ data: Buffer.from(text, 'latin1'), ...rest }))
     if (method === 'send' || method === 'sendArray' || method === 'sendGroup')
       return client.send(all, { isGroup: method === 'sendGroup', signal, timeoutMs })
     if (method === 'sendAndWait') return client.send(all, { wait: 'final', signal, timeoutMs })

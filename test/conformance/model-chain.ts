@@ -1,13 +1,23 @@
 // The chain that model nodes report to senders. Its headers, signatures and Merkle roots are real, so that a client with
 // the genesis file can verify them.
 import { createHash } from 'node:crypto'
-import { encodeCertificate, encodeHeader, encodeMessage } from '../../src/codec/index.ts'
+import {
+  decodeEnvelope,
+  encodeCertificate,
+  encodeEnvelope,
+  encodeHeader,
+  encodeMessage,
+  encodeSenderStatement,
+} from '../../src/codec/index.ts'
+import { signingInput } from '../../src/crypto/domain.ts'
+import { createSigner } from '../../src/crypto/index.ts'
 import { proofTypes } from '../../src/proofs/index.ts'
 import type { BlockId, Hash, Header } from '../../src/types/index.ts'
 import { builder, firstHeader, trust } from './model-blocks.ts'
 
-/** Its first 12 characters name it. */
+/** The first 12 characters of its content name it. */
 export interface Message {
+  /** Its data, with one character for each byte. */
   readonly text: string
   readonly namespace?: string
   readonly timestamp?: number
@@ -36,9 +46,21 @@ const sha256 = (...parts: Uint8Array[]) => createHash('sha256').update(Buffer.co
 const base64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')
 
 export function knownOf({ text, timestamp = 0, ...rest }: Message): Known {
-  const bytes = encodeMessage({ data: Buffer.from(text), timestamp, ...rest })
+  const data = Buffer.from(text, 'latin1')
+  const bytes = encodeMessage({ data, timestamp, ...rest })
   const id = sha256(bytes).toString('hex')
-  return { name: text.slice(0, 12).trim(), id, bytes, expiresAt: rest.expiresAt ?? Infinity }
+  const name = Buffer.from((decodeEnvelope(data)?.content ?? data).subarray(0, 12))
+  return { name: name.toString().trim(), id, bytes, expiresAt: rest.expiresAt ?? Infinity }
+}
+
+/** The message with a valid signature, and the nonce and expiry that this needs. */
+export function signed({ text, ...rest }: Message): Message {
+  const { publicKey, sign } = createSigner(new Uint8Array(32))
+  const [content, fields] = [Buffer.from(text), { timestamp: 1, expiresAt: 8_000, ...rest }]
+  const bytes = encodeSenderStatement(publicKey, { ...fields, data: content }, trust.sha256)
+  const signature = sign(signingInput({ kind: 'message', genesisHash: trust.genesis.hash, bytes }))
+  const envelope = encodeEnvelope({ sender: publicKey, signature, content })
+  return { ...fields, text: Buffer.from(envelope).toString('latin1') }
 }
 
 export class ModelChain {

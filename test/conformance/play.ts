@@ -10,11 +10,11 @@ import { testSeed } from '../support/seed.ts'
 import { waitFor } from '../support/wait.ts'
 import type { Call, Connect, Result, Tested } from './clients.ts'
 import { genesis, timeOfBlock } from './model-blocks.ts'
-import { knownOf, type Message } from './model-chain.ts'
+import { knownOf, type Message, signed } from './model-chain.ts'
 import { ModelNetwork } from './model-network.ts'
 import type { Fault } from './model-node.ts'
 
-type Text = string | (Message & { readonly bytes?: number })
+type Text = string | (Message & { readonly bytes?: number; readonly isSigned?: boolean })
 type Fields = Readonly<Record<string, unknown>>
 
 /** Its first field names its kind. */
@@ -90,8 +90,9 @@ export async function play(test: TestScope, { client = {}, steps }: Case, connec
 }
 
 function messageOf(text: Text): Message {
-  const { bytes = 0, ...message } = typeof text === 'string' ? { text } : text
-  return { ...message, text: message.text.padEnd(bytes) }
+  const { bytes = 0, isSigned = false, ...fields } = typeof text === 'string' ? { text } : text
+  const message = { ...fields, text: fields.text.padEnd(bytes) }
+  return isSigned ? signed(message) : message
 }
 
 const idOf = (text: Text) => knownOf(messageOf(text)).id

@@ -93,11 +93,11 @@ export function addSendCommand(program: Command, context: Context): void {
       'a 32-bit nonce that is part of the message (default: 0)',
       integerOption({ min: 0, max: u32Max }),
     )
-    .option('--unique', 'identical messages are separate events: give each its own --timestamp')
+    .option('--unique', 'identical messages are separate events: choose a new --timestamp for each')
     .addOption(
       new Option(
         '--repeats-are-retries',
-        'identical messages are retries: sequence only the first, and succeed. Otherwise a repeat without a timestamp is an error. With --sign, it requires --timestamp and --expires-at',
+        'identical messages are retries: sequence only the first, and succeed. Otherwise the repeat of an unsigned message is an error. With --sign, it requires --timestamp and --expires-at',
       ).conflicts('unique'),
     )
     .option(
@@ -154,7 +154,8 @@ async function send(data: readonly string[], options: Options, context: Context)
     ...(isSealed ? { genesisHash: trust?.genesis.hash } : trust && { trust }),
   })
   const toMessage = messageMaker(options, { isSealed })
-  const tally = new Tally({ isOfLines: data[0] === '-', goal: options.wait ? 'final' : 'accepted' })
+  const goal = options.wait ? 'final' : 'accepted'
+  const tally = new Tally({ isOfLines: data[0] === '-', isUnique: options.unique === true, goal })
   async function* arrivals(): AsyncGenerator<readonly OutgoingMessage[]> {
     const sources = { data, files: options.file ?? [], isHex: options.hex === true }
     for await (const arrived of arrivalsOf(sources, terminal)) yield arrived.map(toMessage)

@@ -41,7 +41,7 @@ export interface Connection {
    *  @throws ClientError, such as `not-placed` for a sealed message that does not count; NotSequencedError */
   send(message: MessageInput, options: FinalOptions): Promise<Sent & MessagePosition>
   /** Resolves once the message is on a node's disk. The messages of a namespace become final in the order of the calls,
-   *  awaited or not. @throws ClientError with `mayBecomeFinal`; `duplicate` if it has no `timestamp` and repeats an
+   *  awaited or not. @throws ClientError with `mayBecomeFinal`; `duplicate` if it is unsigned and repeats an
    *  earlier message. */
   send(message: MessageInput, options?: SubmitOptions): Promise<Sent>
   /** Sends up to 10,000 messages, and resolves once all are final. @throws as for one; the others may be final. */

@@ -13,8 +13,8 @@ export interface MessageInput {
   readonly json?: unknown
   /** 1 to 64 bytes of UTF-8. */
   readonly namespace?: string
-  /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. With one, sending the same message again is a
-   *  retry; `sign` adds an expiry, so signing it again makes a new message. Without one (or with 0), a repeat fails with `duplicate`. */
+  /** A 32-bit nonce that is part of the message, 0 by default. It is not a time, and is too short to identify an event: put
+   *  an id in the data instead. */
   readonly timestamp?: number
   /** The last height whose block may include it. */
   readonly expiresAt?: number

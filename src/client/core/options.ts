@@ -42,7 +42,7 @@ export interface ClientOptions extends Partial<RequestOptions> {
   /** Sends to the nodes round-robin to spread the load. Order is not preserved. */
   readonly isSpread?: boolean
   /** Treats a message that repeats an earlier one as a retry, which succeeds with `isDuplicate`. By default, a repeat
-   *  without a `timestamp` or a signature fails with `duplicate`, because it may be a new event. */
+   *  of an unsigned message fails with `duplicate`, because it may be a new event. */
   readonly repeatsAreRetries?: boolean
   /** Whether proofs include validator set changes, so that they verify with only the genesis file. Defaults to true,
    *  except in `NamespaceSequencer`. Verifiers from release 0.1.0 need false once the validator set has changed. */

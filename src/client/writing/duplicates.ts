@@ -24,7 +24,7 @@ export function duplicateError(node: string, outcome: Outcome): ClientError {
       ? `nothing ${mayBecomeFinal ? 'new ' : ''}was stored`
       : `only ${listed(stored)} got stored`
   const remedies =
-    'to send equal data again, give each message its own timestamp; if repeats are retries, set the option repeatsAreRetries'
+    'if they are separate events, give each event an id in its data; if repeats are retries, set the option repeatsAreRetries'
   const details = { node, duplicates, stored, ids, index: duplicates[0], mayBecomeFinal }
   return new ClientError('duplicate', `${repeats}, so ${others}: ${remedies}`, details)
 }

@@ -63,7 +63,7 @@ export class Entry {
   /** Undefined for an invalid message, which the node will explain. */
   readonly ids: readonly (MessageId | undefined)[]
   readonly keys: readonly OrderKey[]
-  /** The indexes of the messages without a timestamp or a signature. Only their sender can tell a repeat from a retry. */
+  /** The indexes of the unsigned messages. Only their sender can tell a repeat from a retry. */
   readonly plain: number[] = []
   /** Its size in a request. */
   readonly sizeBytes: number
@@ -106,7 +106,7 @@ export class Entry {
     let sizeBytes = 0
     this.#texts = mapMessages(messages, (message, at) => {
       const isSigned = checkOutgoing(message)
-      if (!isSigned && !message.timestamp) this.plain.push(at)
+      if (!isSigned) this.plain.push(at)
       const text = JSON.stringify(messageToJson(message))
       keys.add(message.namespace ?? undefined)
       sizeBytes += text.length + 1

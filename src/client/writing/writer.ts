@@ -88,7 +88,7 @@ function holdBack(link: Link, entries: readonly Entry[]): boolean {
   const needsVerdict = ({ isAcknowledged, hasFailed, plain }: Entry) =>
     !isAcknowledged && !hasFailed && plain.length > 0
   if (isAtTip || !sending.queue.refusesRepeats || !entries.some(needsVerdict)) return false
-  const sentence = `${node} may lack the latest blocks, so it cannot tell whether a message without a timestamp is a repeat; give it a timestamp, or set repeatsAreRetries`
+  const sentence = `${node} may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; use another node, or set repeatsAreRetries`
   const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
   const busy = new Busy(new ClientError('busy', sentence, { node }), pause)
   link.refuse([...link.due].filter(needsVerdict), busy)

@@ -49,6 +49,20 @@ test('a repeat fails, and the error says what was stored and names both remedies
   }
 })
 
+test('a timestamp does not excuse a repeat, whether the user or --unique has chosen it', async (t) => {
+  const node = new FakeNode()
+  assert.equal((await run(node, t, '--timestamp', '1', 'a')).code, 0)
+  const again = await run(node, t, '--timestamp', '1', 'a')
+  assert.equal(again.code, 1)
+  assert.match(again.err, /^diseq: duplicate: .* an id in its data/)
+
+  const submit = node.submitMessages.bind(node)
+  node.submitMessages = async (...args) => ({ ...(await submit(...args)), duplicates: [0] })
+  const collision = await run(node, t, '--unique', 'a')
+  assert.deepEqual([collision.code, node.submissions.length], [1, 3])
+  assert.match(collision.err, /The nonce that --unique chose was used before/)
+})
+
 test('says which retries were sent before, and sends equal messages on purpose', async (t) => {
   const node = new FakeNode()
   const twice = await run(node, t, 'add 5', 'add 5', '--json', '--repeats-are-retries')

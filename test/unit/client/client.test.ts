@@ -19,7 +19,7 @@ interface Asked {
 type Answer = (asked: Asked) => Response | Promise<Response>
 
 /** A client whose nodes are a function. Time passes only while it sleeps. */
-function clientOf(answer: Answer, nodes = ['http://a'], busyTimeoutMs = 10_000, isSpread = false) {
+function clientOf(answer: Answer, nodes = ['http://a'], busyTimeoutMs = 10_000, isSpread = false, more = {}) {
   const asked: Asked[] = []
   const slept: number[] = []
   let nowMs = 0
@@ -27,6 +27,7 @@ function clientOf(answer: Answer, nodes = ['http://a'], busyTimeoutMs = 10_000, 
     nodes,
     busyTimeoutMs,
     isSpread,
+    ...more,
     now: () => nowMs,
     sleep: async (ms) => {
       slept.push(ms)
@@ -196,8 +197,9 @@ test('a redirection that loses what was posted is an error that names where to g
 
 test('equal messages in one call, and those that a node knows, are marked', async () => {
   const duplicatesOf = async (answer: Answer) => {
-    const messages = ['a', 'b', 'a', 'c'].map((text) => ({ ...message(text), timestamp: 1 }))
-    const states = await senderOf(answer, ['http://a', 'http://b']).client.send(messages)
+    const messages = ['a', 'b', 'a', 'c'].map((text) => message(text))
+    const { client } = senderOf(answer, ['http://a', 'http://b'], 10_000, false, { repeatsAreRetries: true })
+    const states = await client.send(messages)
     return states.flatMap(({ isDuplicate }, at) => (isDuplicate === true ? [at] : []))
   }
   const ids = ['x', 'y', 'x', 'z']

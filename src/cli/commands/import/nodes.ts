@@ -51,7 +51,8 @@ export class Nodes implements Chain {
     this.#options = options
     this.#context = callContextOf(reach)
     this.#verified = new VerifiedClient({ ...reach, withSets: false })
-    this.#client = new Client(reach)
+    // Each row has a nonce of its own, so a repeat is the resend of an interrupted run.
+    this.#client = new Client({ ...reach, repeatsAreRetries: true })
   }
 
   async messageOf(text: string, timestamp: number, expiresAt: number | undefined): Promise<OutgoingMessage> {

@@ -11,6 +11,8 @@ const namedMax = 5
 interface Options {
   /** Whether the messages are the lines of standard input. */
   readonly isOfLines: boolean
+  /** Whether the command has chosen the messages' nonces. */
+  readonly isUnique: boolean
   readonly goal: 'accepted' | 'final'
 }
 
@@ -80,8 +82,11 @@ export class Tally {
       ...(stored.length > 0 ? [list(stored)] : []),
     ]
     const outcome = parts.length === 0 ? 'Nothing was stored' : `Stored only ${parts.join(', and ')}`
+    const remedy = this.#options.isUnique
+      ? 'The nonce that --unique chose was used before: give each event an id in its data, and send what was not stored'
+      : 'If it is a new event, give it an id in its data, or pass --unique; if it is a retry, pass --repeats-are-retries'
     return new Failure(
-      `duplicate: ${list(duplicates)} ${duplicates.length === 1 ? 'is' : 'are'} identical to an earlier message. ${outcome}. To send a repeat as a new message, pass --unique; if it is a retry, pass --repeats-are-retries`,
+      `duplicate: ${list(duplicates)} ${duplicates.length === 1 ? 'is' : 'are'} identical to an earlier message. ${outcome}. ${remedy}`,
       { cause },
     )
   }

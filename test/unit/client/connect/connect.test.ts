@@ -93,7 +93,7 @@ test('a connection signs with its key file, and reads with a file of senders', a
 })
 
 test('send and wait throw if a message can no longer become final', async () => {
-  const { diseq, node } = await aNetwork()
+  const { diseq, node } = await aNetwork({ repeatsAreRetries: true })
   node.isHalted = true
   const late = { ...entry('late'), timestamp: 1, expiresAt: 1 }
   const { id } = await diseq.send(late)

@@ -57,7 +57,7 @@ test('sendMany stops at a repeat in its input, says what was stored, and fails a
     [error.code, error.duplicates, error.stored, error.ids.length],
     ['duplicate', [2], [0, 1], 2],
   )
-  assert.match(error.message, /timestamp.*repeatsAreRetries/)
+  assert.match(error.message, /an id in its data.*repeatsAreRetries/)
   await assert.rejects(diseq.sendMany(input), { code: 'duplicate', duplicates: [0], stored: [] })
   assert.deepEqual(texts(), ['a', 'b'])
 })
