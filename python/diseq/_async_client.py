@@ -17,7 +17,7 @@ from weakref import WeakSet
 
 from ._async_iterator import AsyncResumableIterator
 from ._delivery import Delivery, check_deliveries
-from ._errors import reading_arguments, waiting
+from ._errors import reading_arguments, timed_out, waiting
 from ._failover import POLL_SECONDS, Failover
 from ._groups import require_whole_groups
 from ._items import Cursor, Item
@@ -30,6 +30,7 @@ from ._sending import LINGER_SECONDS, Sending
 from ._signing import Sender
 from ._submission import Stream, Submission
 from ._tasks import require_timeout
+from ._turns import Turn
 from ._verifier.tasks import stop
 from ._verifier.tokens import nodes_with_tokens
 from ._verify import Trust
@@ -104,8 +105,9 @@ class AsyncClient:
         await self._close(None, error)
 
     async def close(self) -> None:
-        """Ends the running calls with AbortedError, waits until what was sent is final, and closes the
-        connections. A later call opens new ones. A running consumer without `last` ends without an error.
+        """Delivers the queued messages, waits until they are final, and closes the connections. A later call opens new
+        ones. Running sends finish, but take nothing more from an iterable. Other calls end with AbortedError, and a
+        consumer without `last` ends without an error.
 
         Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """
@@ -178,12 +180,17 @@ class AsyncClient:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
         A message without `expires_at` gets that of `expiry`, and a new timestamp unless it has one. One with
-        `expires_at` needs a timestamp of its own.
+        `expires_at` needs a timestamp of its own. The calls of a namespace return in the order in which they were made,
+        so tasks that sign and then send keep their order.
         """
         trust = self._require_proofs('sign').trust
-        if require_message(message).expires_at is None:
-            message = with_expiry(message, await self.expiry(timeout=timeout))
-        return sender.sign(message, trust)
+        deadline = time.monotonic() + require_timeout(timeout)
+        with Turn(self, require_message(message).namespace) as turn:
+            if message.expires_at is None:
+                message = with_expiry(message, await self.expiry(timeout=timeout))
+            if not await turn.ready(deadline - time.monotonic()):
+                raise timed_out(timeout, self._nodes[0].url)
+            return sender.sign(message, trust)
 
     async def expiry(self, *, timeout: float = math.inf) -> int:
         """An `expires_at` for a signed message: 4,096 above a final height.
@@ -274,6 +281,8 @@ class AsyncClient:
         return await self._session().calls.run(self._failover.run(ask), timeout)
 
     async def _close(self, exiting_thread: int | None, cause: BaseException | None) -> None:
+        # Tasks that were created before this call get to queue their messages.
+        await asyncio.sleep(0)
         self._closes.add(exiting_thread)
         session = self._session()
         await session.close(cause)
@@ -348,6 +357,8 @@ async def _feed(sending: Sending, stream: Stream, messages: Iterable[Message]) -
                 taken_at = time.monotonic()
             elif stream.count % _SLICE_MESSAGES == 0:
                 await asyncio.sleep(0)
+            if stream.is_cut_off:
+                return
     finally:
         del messages  # As in `send_many`.
 
@@ -375,7 +386,7 @@ async def _feed_async(sending: Sending, stream: Stream, messages: AsyncIterable[
     try:
         await asyncio.wait([task])
         # A timeout or a task group in the source can cancel the task too, which ends the stream without an error.
-        if stream.error is None:
+        if stream.error is None and not (stream.is_cut_off and task.cancelled()):
             task.result()
     finally:
         await stop([task])

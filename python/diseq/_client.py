@@ -72,8 +72,9 @@ class Client:
             self._exiting.pop(threading.get_ident(), None)
 
     def close(self) -> None:
-        """Ends the running calls with AbortedError, waits until the acknowledged messages are final, and closes the
-        connections. A later call opens new ones. A running consumer without `last` ends without an error.
+        """Delivers the queued messages, waits until they are final, and closes the connections. A later call opens new
+        ones. Running sends finish, but take nothing more from an iterable. Other calls end with AbortedError, and a
+        consumer without `last` ends without an error.
 
         Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """

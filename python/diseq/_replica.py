@@ -20,7 +20,7 @@ from ._background import interrupted_by
 from ._client import Client
 from ._errors import AbortedError, Error, aborted
 from ._items import Entry, Item, Progress
-from ._messages import Message
+from ._messages import Message, Sent
 from ._outcomes import Outcome
 from ._replica_connections import Open
 from ._replica_core import WAKE_SECONDS, Comparison, Deadline, ReplicaCore, busy_pause
@@ -32,6 +32,7 @@ from ._replica_steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from ._replica_store import Application
 from ._signing import Sender
 from ._tasks import Work
+from ._turns import Turn, within_turn
 from ._verifier.iterators import ResumableIterator
 from ._verifier.tasks import in_thread, stop
 
@@ -241,8 +242,9 @@ class AsyncReplica(ReplicaCore):
         deadline = Deadline(timeout, f'the request {key!r} has no outcome')
         steps, result = Request(self._host, message, key).steps(), None
         try:
-            while not isinstance(step := _next_step(steps, result), str):
-                result = await self._perform(step, deadline)
+            with Turn(self._client, message.namespace) as turn:
+                while not isinstance(step := _next_step(steps, result), str):
+                    result = await self._perform(step, deadline, turn)
         except Error as error:
             note_fate(error)
             raise
@@ -285,15 +287,16 @@ class AsyncReplica(ReplicaCore):
         done.set_result(None)
         return done
 
-    async def _perform(self, step: Step, deadline: Deadline) -> object:
+    async def _perform(self, step: Step, deadline: Deadline, turn: Turn) -> object:
         match step:
             case Until(find):
                 return await self._until(find, deadline)
             case Sign(message, sender):
-                return await self._unless_stopped(self._client.sign(message, sender, timeout=deadline.left()))
+                with within_turn():
+                    return await self._unless_stopped(self._client.sign(message, sender, timeout=deadline.left()))
             case Send(message):
                 try:
-                    sent = await self._unless_stopped(self._client.send(message, timeout=deadline.left()))
+                    sent = await self._unless_stopped(self._send(message, deadline, turn))
                     return await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
                 except Error as error:
                     return error
@@ -308,6 +311,12 @@ class AsyncReplica(ReplicaCore):
             case Pause(seconds):
                 await asyncio.sleep(min(seconds, deadline.left()))
                 return None
+
+    async def _send(self, message: Message, deadline: Deadline, turn: Turn) -> Sent:
+        while not await turn.ready(deadline.left()):
+            pass
+        turn.end()
+        return await self._client.send(message, timeout=deadline.left())
 
     async def _latest(self, step: Latest) -> int:
         async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:

@@ -4,14 +4,15 @@ import asyncio
 import math
 import time
 
-from ._errors import Error, aborted, timed_out
+from ._errors import Error, WaitTimeoutError, aborted, copy_of, timed_out
 from ._failover import Failover, warn_of_ids
 from ._link import Anchor
 from ._lookups import Lookups
 from ._messages import Position, Sent, in_requests
+from ._node import Node
 from ._positions import Verifier
 from ._proofs import Proofs
-from ._queue import Queue
+from ._queue import Queue, QueueEntry
 from ._submission import Stream, Submission
 from ._tasks import Calls
 from ._waiting import Waits
@@ -19,7 +20,7 @@ from ._writer import Writer
 
 # How long a source has to fill a request.
 LINGER_SECONDS = 0.1
-# How long `close` and Ctrl-C wait for messages that a healthy node is about to acknowledge.
+# How long Ctrl-C waits for messages that a healthy node is about to acknowledge.
 GRACE_SECONDS = 0.5
 # `close` outlasts one move to another node, however short `busy_timeout` is.
 _MIN_CLOSE_SECONDS = 10
@@ -50,10 +51,10 @@ class Sending:
         await self._await_sent(call, call.due_count)
 
     async def room(self, stream: Stream) -> None:
-        """After a repeat, the source is not read any more, and the call fails once all that it has read is sent."""
+        """After a repeat or `close`, the source is not read any more. The call fails once all it has read is sent."""
         self.advance(stream)
         await self._await_sent(stream, stream.awaited_count)
-        if stream.duplicates:
+        if stream.duplicates or stream.is_cut_off:
             await self.send(stream)
 
     async def salvage(self, stream: Stream, cause: BaseException) -> None:
@@ -105,27 +106,25 @@ class Sending:
 
     async def close(self, cause: BaseException | None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""
-        queue = self.queue
-        await self.calls.abort()
-        running, deadline = list(queue.calls), time.monotonic() + GRACE_SECONDS
+        queue, running = self.queue, list(self.queue.calls)
+        is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
+        patience = GRACE_SECONDS if is_interrupted else max(self._failover.busy_timeout, _MIN_CLOSE_SECONDS)
         entries = list(queue.entries)
         try:
             for call in running:
-                self._stop_lingering(call)
-            while any(each.queued for each in running) and time.monotonic() < deadline:
-                await asyncio.sleep(0.01)
-            for call in running:
-                queue.end(call, aborted())
+                self._cut_off(call)
+            await self.calls.abort()
+            has_stalled = await self._await_ends(running, patience, is_interrupted)
+            failure = self._end_calls(running, patience)
             entries = [each for each in queue.entries if each.call is None]
-            is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
-            patience = GRACE_SECONDS if is_interrupted else max(self._failover.busy_timeout, _MIN_CLOSE_SECONDS)
-            self._writer.wake()
-            await self._waits.flush([each for each in entries if each.is_acknowledged or each.is_owed], patience)
+            await self._flush(entries, GRACE_SECONDS if has_stalled else patience, failure)
         except Error as error:
             if cause is None or isinstance(cause, SystemExit | GeneratorExit):
                 raise
             warn_of_ids(str(error), error.ids)
         finally:
+            for call in running:
+                queue.end(call, aborted())
             for entry in entries:
                 if entry.call is None:
                     queue.remove(entry)
@@ -134,13 +133,70 @@ class Sending:
             for node in self._failover.nodes:
                 await node.connections.close()
 
+    def _cut_off(self, call: Submission) -> None:
+        """Queues all that the call has taken, and stops its source."""
+        if not call.is_complete:
+            call.is_cut_off = True
+            # This cancels the wait for an async source.
+            if call.on_end:
+                call.on_end()
+        self.complete(call)
+
+    async def _await_ends(self, calls: list[Submission], patience: float, is_interrupted: bool) -> bool:
+        """Returns True if it gives up, after `patience` seconds without progress. After an interruption, progress does
+        not extend that time."""
+        started_at = time.monotonic()
+        for call in calls:
+            while not call.has_ended:
+                since = started_at if is_interrupted else max(started_at, self.queue.progress_at)
+                if time.monotonic() >= since + patience:
+                    return True
+                await asyncio.sleep(0.01)
+        return False
+
+    def _end_calls(self, calls: list[Submission], patience: float) -> Error | None:
+        """Aborts those that are still running. Returns an error with the `ids` that no node has acknowledged, except
+        for calls that the program has cancelled."""
+        failure: Error | None = None
+        ids: list[str] = []
+        for call in calls:
+            cause = call.error if call.has_ended else self._stalled(patience)
+            self.queue.end(call, aborted())
+            unsent = [call.slots[at].id for at in range(call.sent_count, call.count) if at not in call.duplicates]
+            if cause and unsent:
+                failure = failure or (copy_of(cause) if isinstance(cause, Error) else aborted())
+                ids += unsent
+        if failure:
+            failure.ids, failure.may_become_final = ids, True
+            failure.args = (f'{len(ids)} queued messages (`ids`) are not known to be stored: {failure}',)
+        return failure
+
+    def _stalled(self, patience: float) -> Error:
+        why = f'no node has acknowledged them after {patience:g} s without progress'
+        return WaitTimeoutError(why, code='timeout', node=self._node.url)
+
+    async def _flush(self, entries: list[QueueEntry], patience: float, failure: Error | None) -> None:
+        """Waits for finality, and then raises one error with its own `ids` and those of `failure`."""
+        self._writer.wake()
+        try:
+            await self._waits.flush([each for each in entries if each.is_acknowledged or each.is_owed], patience)
+        except Error as error:
+            if failure:
+                error.ids = list(dict.fromkeys([*error.ids, *failure.ids]))
+                error.args = (f'{error}; {failure}',)
+            raise
+        if failure:
+            raise failure
+
     async def _await_sent(self, call: Submission, count: float) -> None:
         while call.sent_count < count and not call.has_ended:
             call.waiter = asyncio.get_running_loop().create_future()
             try:
                 await call.waiter
             except asyncio.CancelledError:
-                self.abandon(call)
+                # `close` has cancelled the source, and delivers what that gave.
+                if not call.is_cut_off:
+                    self.abandon(call)
                 raise
         if call.error:
             raise call.error
@@ -151,5 +207,8 @@ class Sending:
 
     def _expire(self, call: Submission) -> None:
         self._writer.report_failures()
-        node = self.queue.link.node if self.queue.link else self._failover.nodes[0]
-        self.queue.end(call, timed_out(call.timeout, node.url))
+        self.queue.end(call, timed_out(call.timeout, self._node.url))
+
+    @property
+    def _node(self) -> Node:
+        return self.queue.link.node if self.queue.link else self._failover.nodes[0]

@@ -79,6 +79,8 @@ class Submission(Ledger):
 
     is_complete = False
     """The caller adds no more messages."""
+    is_cut_off = False
+    """`close` has stopped its source, so it fails once the messages that it has taken are sent."""
     has_unchecked = False
     """It has signed messages whose chain was not known yet."""
     queued_count = 0
@@ -128,8 +130,8 @@ class Submission(Ledger):
             stored = [at for at in range(self.sent_count) if at not in self.duplicates]
             self.error = duplicate(sorted(self.duplicates), stored, [self.slots[at].id for at in stored])
             self.error.__cause__ = error
-        elif error:
-            self.error = copy_of(error)
+        elif error or self.is_cut_off:
+            self.error = copy_of(error or aborted())
         self.has_ended = True
         for timer in filter(None, [self.timer, self.linger]):
             timer.cancel()
@@ -162,6 +164,8 @@ class Stream(Submission):
 
         Loops assign to the slot, because a signal handler may raise as a call starts, which would lose an argument.
         """
+        if self.is_cut_off:
+            return True
         message = self.slots[-1]
         if not check(message, self._failover.genesis_hash):
             self.has_unchecked = True

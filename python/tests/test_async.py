@@ -6,6 +6,7 @@ import itertools
 import unittest
 import warnings
 from collections.abc import AsyncIterator, Callable, Iterator
+from functools import partial
 from typing import Any
 from unittest import mock
 
@@ -15,6 +16,7 @@ from test_offline import VECTORS
 import diseq
 from diseq import AsyncClient, Message, Trust
 from diseq._connections import MAX_CONNECTIONS
+from diseq._sending import GRACE_SECONDS
 
 A, B = Message(b'a'), Message(b'b')
 MANY = [Message(b'%d' % number) for number in range(256)]
@@ -113,18 +115,77 @@ class Async(unittest.IsolatedAsyncioTestCase):
                 await self.client.send_many(each)
             self.assertEqual(([each.id for each in caught.exception.sent], caught.exception.unsent), ([A.id], []))
 
+    async def test_close_delivers_the_sends_of_tasks_that_have_not_started(self) -> None:
+        tasks = [asyncio.create_task(self.client.send(each)) for each in MANY]
+        await self.client.close()
+        self.assertEqual(self.node.stored, [each.data for each in MANY])
+        self.assertEqual([each.id for each in await asyncio.gather(*tasks)], [each.id for each in MANY])
+
+    async def test_close_stops_a_source_and_delivers_what_it_gave(self) -> None:
+        def endless() -> Iterator[Message]:
+            for number in itertools.count():
+                given.append(Message(b'%100000d' % number, source.__name__))
+                yield given[-1]
+
+        async def async_endless() -> AsyncIterator[Message]:
+            for message in endless():
+                yield message
+
+        for source in endless, async_endless:
+            given: list[Message] = []
+            self.node.is_open.clear()
+            held_count = self.node.held_count
+            sending = asyncio.create_task(self.client.send_many(source()))
+            await until(lambda before=held_count: self.node.held_count > before)
+            closing, count = asyncio.create_task(self.client.close()), len(given)
+            await asyncio.sleep(2 * GRACE_SECONDS)
+            self.node.is_open.set()
+            await closing
+            with self.assertRaises(diseq.AbortedError) as caught:
+                await sending
+            self.assertEqual((len(given), len(caught.exception.sent), caught.exception.unsent), (count, count, []))
+            self.assertLessEqual({each.id for each in given}, self.node.final)
+
+    async def test_tasks_that_sign_and_send_keep_their_order_while_the_expiry_is_renewed(self) -> None:
+        async def place(message: Message) -> None:
+            signed.append((await self.reader.sign(message, diseq.Sender())).data[111:])
+
+        signed: list[bytes] = []
+        # The first call waits for an expiry. Later ones find it cached, or have their own.
+        tasks = [asyncio.create_task(place(Message('0'))), asyncio.create_task(place(Message('1', None, 1, 9)))]
+        while not tasks[0].done():
+            tasks.append(asyncio.create_task(place(Message(str(len(tasks))))))
+            await asyncio.sleep(0)
+        await asyncio.gather(*tasks)
+        self.assertEqual(signed, [b'%d' % number for number in range(len(tasks))])
+
+    async def test_a_sign_that_fails_or_is_cancelled_holds_up_no_later_one(self) -> None:
+        sign = partial(self.reader.sign, sender=diseq.Sender())
+        with mock.patch('diseq._proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
+            first = asyncio.create_task(sign(A))
+            await asyncio.sleep(0)
+            await sign(Message('b', 'other', 1, 9))
+            with self.assertRaises(diseq.DeadlineError):
+                await sign(Message('b', None, 1, 9), timeout=0.01)
+            last = asyncio.create_task(sign(Message('c', None, 1, 9)))
+            first.cancel()
+            await asyncio.wait_for(last, PATIENCE_SECONDS)
+
     async def test_close_ends_every_wait_and_leaves_the_client_usable(self) -> None:
         async def read(**options: int) -> list[diseq.Item]:
             return [each async for each in self.reader.consume('log', **options)]
 
         client = self.reader
+        client._failover.busy_timeout = 0
         self.node.is_open.clear()
         first = asyncio.create_task(client.send(MANY[0]))
         await until(lambda: self.node.held_count)
         calls = first, client.send_many(stalling()), client.wait(B), read(last=9), read()
         results = asyncio.gather(*calls, return_exceptions=True)
         await until(lambda: self.node.held_count >= 4)
-        await client.close()
+        with mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0.3), self.assertRaises(diseq.WaitTimeoutError) as caught:
+            await client.close()
+        self.assertCountEqual(caught.exception.ids, [MANY[0].id, A.id])
         *errors, items = await asyncio.wait_for(results, PATIENCE_SECONDS)
         self.assertEqual([type(each) for each in errors], [diseq.AbortedError] * 4)
         self.assertEqual([each.may_become_final for each in errors], [True, False, True, False])

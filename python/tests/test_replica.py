@@ -399,6 +399,23 @@ class Replicas(ReplicaCase):
         for turns in range(6):
             asyncio.run(main(turns))
 
+    def test_tasks_submit_in_order_although_an_earlier_one_takes_longer_to_sign(self) -> None:
+        log = Log('a')
+        client = log.for_asyncio()
+
+        async def sign(message: Message, sender: diseq.Sender, **_: float) -> Message:
+            await asyncio.sleep(0.01 * (5 - int(message.data[-1:])))
+            return log.sign(message, sender)
+
+        async def main() -> None:
+            vars(client).update(sign=sign)
+            options = {'namespaces': ['app'], 'init': init, 'apply': append, 'owner': owner, 'sender': SENDER}
+            async with diseq.replicate(client, self.open(), **options) as replica:
+                outcomes = await asyncio.gather(*(submit(replica, key, key) for key in '01234'))
+                self.assertEqual(outcomes, [2, 3, 4, 5, 6])
+
+        asyncio.run(main())
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 
