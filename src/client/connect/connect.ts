@@ -6,7 +6,7 @@ import { guarded } from '../core/iteration.ts'
 import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
 import { clientOptionNames, writtenHeightKey } from '../core/options.ts'
 import { retryDuringRestart, withSignal } from '../core/retries.ts'
-import { childOf } from '../core/signals.ts'
+import { childOf, unlessAborted } from '../core/signals.ts'
 import { abandonSends, Client, type SendOptions } from '../client.ts'
 import { Shortfall, untilCaughtUp } from '../reading/latest.ts'
 import { contextOf } from '../reading/read-client.ts'
@@ -42,6 +42,9 @@ import {
   sendersIn,
   settingsOf,
 } from './settings.ts'
+import { hasTurnKey, takeTurn } from './turns.ts'
+
+type SignOptions = CallLimits & { readonly sender?: MessageSender | undefined; readonly [hasTurnKey]?: true }
 
 const limitNames: OptionNames<CallLimits> = { signal: true, timeoutMs: true }
 
@@ -133,12 +136,22 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
 
   async sign(
     message: MessageInput,
-    { sender = this.sender, ...limits }: CallLimits & { readonly sender?: MessageSender | undefined } = {},
+    { sender = this.sender, [hasTurnKey]: hasTurn, ...limits }: SignOptions = {},
   ): Promise<SignedMessage> {
     if (sender === undefined) throw new TypeError('sign needs a key: pass keyFile or sender to connect')
     const outgoing = outgoingOf(message)
     checkMessage(outgoing, limits)
-    return this.#verify('sign', limits, (verified, signal) => verified.sign(outgoing, sender, { signal }))
+    const turn = hasTurn ? undefined : takeTurn(this, outgoing.namespace ?? undefined)
+    try {
+      return await this.#verify('sign', limits, (verified, signal) => {
+        const signing = Promise.all([verified.sign(outgoing, sender, { signal }), turn?.ready])
+        // A key in a vault knows no signal, and must not hold up later calls beyond this one's limits.
+        const inTurn = signing.then(([signed]) => signed)
+        return unlessAborted(inTurn, signal, () => cancelled(this.#node, signal))
+      })
+    } finally {
+      turn?.end()
+    }
   }
 
   async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {

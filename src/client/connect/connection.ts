@@ -60,7 +60,8 @@ export interface Connection {
     options?: SubmitOptions,
   ): Promise<Sent[]>
   /** Signs a message with `sender`, by default the connection's. Unless it has them, it gets a nonce and an expiry. To
-   *  retry, send the result again: signing again makes a second message. */
+   *  retry, send the result again: signing again makes a second message. The calls of a namespace resolve in the order in
+   *  which they were made, so tasks that sign and then send keep their order. */
   sign(
     message: MessageInput,
     options?: CallLimits & { readonly sender?: MessageSender },

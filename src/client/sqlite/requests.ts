@@ -4,8 +4,9 @@ import { unescapePatterns } from '../core/names.ts'
 import { isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
+import { hasTurnKey, type Turn, takeTurn } from '../connect/turns.ts'
 import { ClientError } from '../core/errors.ts'
-import { sleep } from '../core/signals.ts'
+import { sleep, unlessAborted } from '../core/signals.ts'
 import { checkMessage, copyOf, withBytes } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'
@@ -79,19 +80,24 @@ export class Requests {
   async submit(given: ReplicaRequest, options: RequestOptions): Promise<string> {
     const { key, timeoutMs = defaultTimeoutMs, ...limits } = options ?? {}
     const request = { ...this.#checked(given, key), key }
+    const turn = takeTurn(this.#diseq, request.namespace)
     try {
       return await this.#host.calls.run(
         `${nameOf(request)} has no outcome`,
         { ...limits, timeoutMs },
         async (call) => {
           const earlier = await call.until(() => this.#earlier(request) ?? null)
-          return earlier ? this.#settleEarlier(call, request, earlier) : this.#settle(call, request)
+          if (!earlier) return this.#settle(call, request, turn)
+          turn.end()
+          return this.#settleEarlier(call, request, earlier)
         },
       )
     } catch (error) {
       // The client knows only of this call's message, but an earlier call may have sent the same key.
       if (error instanceof ClientError) Object.assign(error, { mayBecomeFinal: true })
       throw error
+    } finally {
+      turn.end()
     }
   }
 
@@ -127,7 +133,7 @@ export class Requests {
     return this.#store.sql
   }
 
-  async #settle(call: Call, request: Request): Promise<string> {
+  async #settle(call: Call, request: Request, turn: Turn): Promise<string> {
     const { key, sender, namespace, data, expiresAt } = request
     const [keyHash, requestHash] = [hashOfKey(key), hashOfRequest(namespace, data)]
     const find = () => {
@@ -148,9 +154,14 @@ export class Requests {
       if (known !== null) return known
       await this.#requireNear(call, expiresAt)
       const [nonce = 0] = crypto.getRandomValues(new Uint32Array(1))
-      const limits = { signal: call.signal, timeoutMs: call.leftMs() }
+      const limits = { signal: call.signal, timeoutMs: call.leftMs(), [hasTurnKey]: true }
       const signed = await this.#diseq.sign({ ...message, timestamp: nonce || 1 }, limits)
-      await this.#send(call, signed, find)
+      // `until` throws the reason for which the call has ended.
+      if (turn.ready)
+        await unlessAborted(turn.ready, deadlineOf(call)).catch(() => call.until(() => undefined))
+      const sending = this.#send(call, signed, find)
+      turn.end()
+      await sending
       const outcome = await this.#outcomeBy(call, signed.expiresAt, find)
       if (outcome !== null) return outcome
       if (expiresAt !== undefined) throw new ReplicaError('expired', `${nameOf(request)} has expired`)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { connect } from '../../../../src/index.ts'
+import { connect, senderOfSeed } from '../../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
 import { provenChain } from '../../../support/proven-chain.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -161,6 +161,41 @@ test('close waits until what was sent is final, or names what is not', async () 
     ids: [id],
     mayBecomeFinal: true,
   })
+})
+
+/** A key whose signatures arrive when the test says so, as from a vault. */
+function aSlowKey() {
+  const { publicKey, sign } = senderOfSeed(new Uint8Array(32))
+  const signatures: (() => void)[] = []
+  const slowly = (bytes) => new Promise((resolve) => signatures.push(() => resolve(sign(bytes))))
+  return { sender: { publicKey, sign: slowly }, signatures }
+}
+
+test('tasks that sign and then send keep their order, however long each signature takes', async () => {
+  const { sender, signatures } = aSlowKey()
+  const { diseq, texts } = await aNetwork(undefined, { sender })
+  const place = async (text: string) => diseq.send(await diseq.sign(entry(text)))
+  const tasks = ['a', 'b', 'c'].map(place)
+  await waitFor('all are being signed', () => signatures.length === 3)
+  for (const finish of signatures.toReversed()) finish()
+  await Promise.all(tasks)
+  assert.deepEqual(
+    texts().map((text) => text.at(-1)),
+    ['a', 'b', 'c'],
+  )
+  await assert.rejects(diseq.close({ timeoutMs: 0 }))
+})
+
+test('a key that hangs holds up only its namespace, and only until its call ends', async () => {
+  const { diseq } = await aNetwork(undefined, { sender: senderOfSeed(new Uint8Array(32)) })
+  const caller = new AbortController()
+  const hanging = diseq.sign(entry('a'), { sender: aSlowKey().sender, signal: caller.signal })
+  await diseq.sign({ namespace: 'other', data: 'b' })
+  await assert.rejects(diseq.sign(entry('c'), { timeoutMs: 1 }), { code: 'timeout' })
+  const last = diseq.sign(entry('d'))
+  caller.abort()
+  await assert.rejects(hanging, { code: 'aborted' })
+  await last
 })
 
 test('a request that a proxy repeats causes no duplicate, and hides none that was final before', async () => {

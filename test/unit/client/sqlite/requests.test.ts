@@ -246,6 +246,26 @@ test('a node that has pruned does not end a request', async (t) => {
   await assert.rejects(start(t, log).submit('a', 'k', 100), { code: 'timeout' })
 })
 
+test('requests keep the order of their calls, although an earlier one takes longer to sign', async (t) => {
+  const log = logOf()
+  const connect = log.connect.bind(log)
+  const signatures: (() => void)[] = []
+  log.connect = () => {
+    const diseq = connect()
+    const sign = (message) => new Promise((resolve) => signatures.push(() => resolve(diseq.sign(message))))
+    return { ...diseq, sign }
+  }
+  const { submit } = start(t, log)
+  const outcomes = Promise.all(['a', 'b', 'c'].map((text) => submit(text, text)))
+  await waitFor('all are being signed', () => signatures.length === 3)
+  for (const finish of signatures.toReversed()) finish()
+  await outcomes
+  assert.deepEqual(
+    log.sent.map(({ data }) => Buffer.from(data).toString().at(-1)),
+    ['a', 'b', 'c'],
+  )
+})
+
 test('a request ends at a refusal, at its signal and at close', async (t) => {
   const log = logOf()
   const { replica, submit } = start(t, log)
