@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._json import read_json
+from ._json import json_error_of, read_json
 
 Cursor = dict[str, Any]
 """Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""
@@ -24,7 +24,7 @@ class Entry:
     data: bytes
     """As it was sent, including the envelope of a signed message."""
     content: bytes
-    """What the sender signed; the same as `data` if `sender` is None."""
+    """What the sender signed, without the header of a replica's request; the same as `data` if `sender` is None."""
     timestamp: int
     expires_at: int | None
     sender: str | None
@@ -32,6 +32,12 @@ class Entry:
     sender_name: str | None
     """That key's name in the list of senders."""
     cursor: Cursor = field(repr=False)
+    request_key_hash: str | None = field(default=None, kw_only=True, compare=False, repr=False)
+    """For a request from a replica's `submit`: the SHA-256 of its key, in hex. A retry can put a request into the log
+    twice, so skip an entry whose sender and hash you have already seen."""
+    may_be_split_blob: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """True for an empty message in a rollup's namespace. It may stand for a blob that the blob API has split, whose
+    data only `blob.GetAll` returns."""
 
     @property
     def text(self) -> str:
@@ -42,6 +48,11 @@ class Entry:
     def json(self) -> Any:
         """`read_json(content)`: the same value in every language, or None. It is parsed at each access."""
         return read_json(self.content)
+
+    @property
+    def json_error(self) -> str | None:
+        """Why `json` is None, such as a number that is too large; None if the content is accepted."""
+        return json_error_of(self.content)
 
 
 @dataclass(frozen=True)
@@ -89,4 +100,6 @@ def item_of(item: dict[str, Any]) -> Item:
         expires_at=item.get('expiresAt'),
         sender=item.get('sender'),
         sender_name=item.get('senderName'),
+        request_key_hash=item.get('requestKeyHash'),
+        may_be_split_blob='mayBeSplitBlob' in item,
     )

@@ -12,6 +12,10 @@ _UNSTORABLE = re.compile('[\0\ud800-\udfff]')
 _INDEX, _INDEX_END = re.compile('0|[1-9][0-9]{0,9}'), 2**32 - 1
 
 
+class _UnportableError(ValueError):
+    """The text may be JSON, but some language or SQLite driver would change its value."""
+
+
 def _refuse(what: str) -> NoReturn:
     raise ValueError(what)
 
@@ -27,10 +31,25 @@ def read_json(data: bytes | str) -> Any:
     NUL or an unpaired surrogate.
     """
     try:
-        text = str(data.encode() if isinstance(data, str) else data, 'utf-8')
-        return None if _is_too_deep(text) else _portable(_parse(text))
+        return _read(data)
     except TypeError, ValueError:
         return None
+
+
+def json_error_of(data: bytes) -> str | None:
+    """Why `read_json` refuses the data, in the same words as TypeScript; None if it does not."""
+    try:
+        _read(data)
+    except ValueError as error:
+        return str(error) if isinstance(error, _UnportableError) else 'it is not JSON in UTF-8'
+    return None
+
+
+def _read(data: bytes | str) -> Any:
+    text = str(data.encode() if isinstance(data, str) else data, 'utf-8')
+    if _is_too_deep(text):
+        raise _UnportableError(f'it is nested more than {_MAX_DEPTH} levels deep')
+    return _portable(_parse(text))
 
 
 def _is_too_deep(text: str) -> bool:
@@ -43,12 +62,13 @@ def _is_too_deep(text: str) -> bool:
 
 
 def _portable(value: Any) -> Any:
-    """Raises ValueError for a value that some language or SQLite driver would change."""
-    if isinstance(value, str):
-        return _refuse('string') if _UNSTORABLE.search(value) else value
+    if isinstance(value, str) and _UNSTORABLE.search(value):
+        raise _UnportableError('it has a string with NUL or an unpaired surrogate')
     if isinstance(value, float):
         if abs(value) > _MAX_INTEGER:
-            _refuse('number')
+            raise _UnportableError(
+                'it has a number beyond ±(2^53 - 1); send that as a string, or parse the text yourself'
+            )
         return int(value) if value.is_integer() else value
     if isinstance(value, list):
         return list(map(_portable, value))

@@ -5,11 +5,10 @@ import math
 from typing import NamedTuple
 lazy import sqlite3
 
-from ._items import Entry
 from ._replica_sql import row_of
+from ._verifier.content import REQUEST_TAG
 
-TAG = b'\x0fdiseq/1/request'
-HEADER_BYTES = len(TAG) + 32
+TAG = REQUEST_TAG
 REPEAT_OUTCOME = ''
 """The outcome that is stored, and digested, for a message whose key was known. No JSON text is empty."""
 
@@ -38,12 +37,6 @@ def hash_of_key(key: str) -> bytes:
 def hash_of_request(namespace: str, content: bytes) -> bytes:
     name = namespace.encode()
     return hashlib.sha256(bytes([len(name)]) + name + content).digest()
-
-
-def key_hash_in(entry: Entry) -> bytes | None:
-    """None unless the message is validly signed, and starts with a header."""
-    has_header = entry.sender and len(entry.content) >= HEADER_BYTES and entry.content.startswith(TAG)
-    return entry.content[len(TAG) : HEADER_BYTES] if has_header else None
 
 
 def first_use_of(db: sqlite3.Connection, request: KeyedRequest, before: float = math.inf) -> FirstUse | None:

@@ -10,20 +10,13 @@ from typing import NamedTuple, TypeVar
 lazy import sqlite3
 
 from ._items import Entry
+from ._messages import ENVELOPE_BYTES
 from ._outcomes import Outcome, canonical_json
 from ._replica_functions import Functions
-from ._replica_keys import (
-    HEADER_BYTES,
-    REPEAT_OUTCOME,
-    FirstUse,
-    KeyedRequest,
-    hash_of_request,
-    key_hash_in,
-    record_repeat,
-    record_use,
-)
+from ._replica_keys import REPEAT_OUTCOME, FirstUse, KeyedRequest, hash_of_request, record_repeat, record_use
 from ._replica_sql import ReplicaError, bad_database, rows_of
 from ._replica_strict import Strictness
+from ._verifier.content import split_request
 
 T = TypeVar('T')
 
@@ -86,12 +79,14 @@ class Rules:
 
     def outcome_of(self, entry: Entry) -> str:
         """Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next."""
-        if not (self._version and entry.sender and (key_hash := key_hash_in(entry))):
+        if not entry.sender:
             return self._apply(entry, entry.content)
-        content, request = (
-            entry.content[HEADER_BYTES:],
-            KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash),
-        )
+        # `consume` takes a request header off `content`, but at version 0 the header is part of what the rules see.
+        signed = entry.data[ENVELOPE_BYTES:]
+        key_hash, content = split_request(signed)
+        if not (self._version and key_hash):
+            return self._apply(entry, signed)
+        request = KeyedRequest(entry.sender, self.owner_of(entry.sender), key_hash)
         own = FirstUse(hash_of_request(entry.namespace, content), entry.number)
         if not record_use(self._db, request, own):
             record_repeat(self._db, request, entry.number)
@@ -133,9 +128,11 @@ def _entry_with(entry: Entry, content: bytes) -> Entry:
     """The message as `apply` sees it. Many SQL functions cut text at a NUL, so it is replaced as an invalid
     byte is."""
     has_nul = 0 in content or '\0' in entry.namespace
-    if content is entry.content and not has_nul:
+    if content == entry.content and not (has_nul or entry.request_key_hash or entry.may_be_split_blob):
         return entry
     # The constructor of a frozen dataclass would cost more than most rules.
     copy = object.__new__(_EntryWithoutNul if has_nul else Entry)
     vars(copy).update(vars(entry), content=content, namespace=entry.namespace.replace('\0', '\ufffd'))
+    # Members on release 0.10.0 lack these fields, and must get the same outcomes.
+    vars(copy).update(request_key_hash=None, may_be_split_blob=False)
     return copy

@@ -30,6 +30,7 @@ from model_log import (
 
 import diseq
 from diseq import Comparison, Entry, Message
+from diseq._json import json_error_of
 from diseq._outcomes import FIRST_DIGEST, canonical_json, next_digest
 
 
@@ -55,6 +56,7 @@ class Vectors(unittest.TestCase):
     def test_read_json(self) -> None:
         vectors = json.loads((VECTORS / 'message-json.json').read_bytes())
         for each in vectors['texts']:
+            self.assertEqual(json_error_of(each['text'].encode()), each.get('error'), each['text'])
             for data in each['text'], each['text'].encode():
                 found = json.dumps(diseq.read_json(data), ensure_ascii=False, separators=(',', ':'))
                 self.assertEqual(found, each['value'], data)
@@ -110,7 +112,7 @@ class Replicas(ReplicaCase):
     def test_takes_like_in_an_index(self) -> None:
         db = self.open()
         db.executescript("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")
-        self.start(Log('a'), db, init=None, apply=lambda *_: None).caught_up()
+        self.start(Log('a'), db, init=None, apply=lambda *_: None, last=1).join()
         db.execute("CREATE INDEX j ON t (a) WHERE a LIKE 'y%'")
 
     def test_refuses_calls_after_a_fork(self) -> None:

@@ -158,6 +158,16 @@ class EarlierRequests(ReplicaCase):
             db.execute("INSERT INTO diseq_requests VALUES (?, 'k', ?, 'app', ?, ?, ?, ?)", row)
         return replica
 
+    def test_a_database_of_release_0_10_keeps_its_request_keys(self) -> None:
+        shutil.copy(VECTORS.parent / 'data' / 'replica-of-0.10.0.sqlite', self.file)
+        sender = mock.Mock(
+            public_key=self.column("SELECT DISTINCT holder FROM diseq_keys WHERE typeof(holder) = 'text'")
+        )
+        replica = self.start(Log('a b', '', 'c d e', '', 'f', '', '', 'g h'), namespaces=['log'], sender=sender)
+        self.assertEqual([replica.submit(Message(f'order {key}', 'log'), key=key) for key in 'ab'], [7, 8])
+        with self.assertRaisesRegex(diseq.ReplicaError, 'belongs to a different request'):
+            replica.submit(Message('other', 'log'), key='a')
+
     def test_the_databases_of_releases_keep_their_digest_and_their_keys_but_need_strict(self) -> None:
         for release in '0.6.0', '0.9.0':
             self.file += release

@@ -11,6 +11,7 @@ import {
   verifySignedMessage,
 } from '../client/index.ts'
 import { reloading } from '../client/connect/files.ts'
+import { mayBeSplitBlob, withoutRequestHeader } from '../client/consumer/content.ts'
 import { decodeEnvelope, senderTrustOf } from '../home/senders.ts'
 import { readTextFile } from '../home/text.ts'
 import type { Hash, Message } from '../types/index.ts'
@@ -39,11 +40,17 @@ export async function sendersOf(
   return messages.map((message) => verifySignedMessage({ trust, message, height }))
 }
 
+/** The content of a validly signed message, and the hash of its request key if it has one. */
+function contentColumns(signed: Uint8Array, maxLength: number | undefined): string {
+  const { content, requestKeyHash } = withoutRequestHeader(signed)
+  return `${formatData(content, maxLength)}${requestKeyHash ? `  request ${requestKeyHash.slice(0, shownDigits)}…` : ''}`
+}
+
 /** The trailing columns of a message's line; empty for an unsigned message. */
 export function senderColumns(verdict: SenderVerdict | undefined, maxLength?: number): string {
   if (verdict === undefined) return ''
   if (verdict.ok)
-    return `  from ${verdict.sender.slice(0, shownDigits)}…  ${formatData(verdict.content, maxLength)}`
+    return `  from ${verdict.sender.slice(0, shownDigits)}…  ${contentColumns(verdict.content, maxLength)}`
   return verdict.reason === 'not-signed' ? '' : `  no sender: ${verdict.detail}`
 }
 
@@ -60,10 +67,12 @@ export function dataColumns(
 export function senderRows(verdict: SenderVerdict | undefined): [string, string][] {
   if (verdict === undefined) return []
   if (!verdict.ok) return verdict.reason === 'not-signed' ? [] : [['sender', `none: ${verdict.detail}`]]
-  return [
+  const { content, requestKeyHash } = withoutRequestHeader(verdict.content)
+  const rows: [string, string][] = [
     ['sender', verdict.sender],
-    ['content', formatData(verdict.content, 1_000)],
+    ['content', formatData(content, 1_000)],
   ]
+  return requestKeyHash ? [...rows, ['request', requestKeyHash]] : rows
 }
 
 /** Extra JSON fields of a signed message, with bytes encoded like its `data`. */
@@ -71,9 +80,9 @@ export function senderFields(
   verdict: SenderVerdict | undefined,
   encoding: 'base64' | 'hex' = 'base64',
 ): object {
-  return verdict?.ok
-    ? { sender: verdict.sender, content: Buffer.from(verdict.content).toString(encoding) }
-    : {}
+  if (!verdict?.ok) return {}
+  const { content, ...request } = withoutRequestHeader(verdict.content)
+  return { sender: verdict.sender, content: Buffer.from(content).toString(encoding), ...request }
 }
 
 /** @throws UsageError if the file is not a list of senders; also throws read errors. */
@@ -92,25 +101,29 @@ export interface Shown {
   /** Data is cut only on a terminal, because a file or a pipe may be the only record of what was read. */
   readonly columns: (terminal: Terminal) => string
   readonly fields: object
-  /** What was sent: the data, without a valid signature's header. */
+  /** What was sent: the data, without a valid signature's envelope and a request's header. */
   readonly content: Uint8Array
+  readonly mayBeSplitBlob: boolean
 }
 
 export function shownOf(
-  data: Uint8Array,
+  message: Message,
   verdict: SenderVerdict & { readonly senderName?: string | undefined },
 ): Shown {
+  const { data } = message
   const { senderName } = verdict
+  const isMarker = mayBeSplitBlob(message)
   const columns = (terminal: Terminal) => {
     const maxLength = terminal.columns === undefined ? Infinity : undefined
     return verdict.ok && senderName !== undefined
-      ? `${formatText(senderName)}  ${formatData(verdict.content, maxLength)}`
-      : dataColumns(data, verdict, maxLength)
+      ? `${formatText(senderName)}  ${contentColumns(verdict.content, maxLength)}`
+      : `${dataColumns(data, verdict, maxLength)}${isMarker ? '  may be a split blob' : ''}`
   }
   return {
     columns,
-    fields: { ...senderFields(verdict), senderName },
-    content: verdict.ok ? verdict.content : data,
+    fields: { ...senderFields(verdict), senderName, ...(isMarker && { mayBeSplitBlob: true }) },
+    content: verdict.ok ? withoutRequestHeader(verdict.content).content : data,
+    mayBeSplitBlob: isMarker,
   }
 }
 
@@ -150,9 +163,9 @@ export class SenderFilter {
   /** Undefined if the message is filtered out. */
   show(trust: SenderTrust, message: Message, height: number): Shown | undefined {
     const senders = this.#current
-    if (senders === undefined) return shownOf(message.data, verifySignedMessage({ trust, message, height }))
+    if (senders === undefined) return shownOf(message, verifySignedMessage({ trust, message, height }))
     const verdict = verifyListedMessage({ trust, senders, message, height })
-    return verdict.ok ? shownOf(message.data, verdict) : void this.skip(verdict.reason)
+    return verdict.ok ? shownOf(message, verdict) : void this.skip(verdict.reason)
   }
 
   skip(reason: SkipReason): void {

@@ -26,8 +26,13 @@ export function decodeEnvelope(data: Uint8Array): Envelope | undefined {
   return {
     sender: bytesToHex(data.subarray(senderAt, signatureAt)) as PublicKey,
     signature: data.subarray(signatureAt, contentAt),
-    content: data.subarray(contentAt),
+    content: envelopeContentOf(data),
   }
+}
+
+/** The content of data that is known to have an envelope. */
+export function envelopeContentOf(data: Uint8Array): Uint8Array {
+  return data.subarray(contentAt)
 }
 
 /** What a sender signs: its key, and the id of the message with the content as its data.

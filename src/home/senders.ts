@@ -8,7 +8,7 @@ import type { Hash } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { readFile } from './text.ts'
 
-export { decodeEnvelope } from '../codec/index.ts'
+export { decodeEnvelope, envelopeContentOf } from '../codec/index.ts'
 
 /** Native cryptographic primitives, for a `Trust`. */
 export const nativeCrypto = { sha256, verifySignature, x25519 }

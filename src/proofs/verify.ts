@@ -52,7 +52,7 @@ export function verifyProof({
   return verdictOn(trust, proof, (known, value) => {
     ensure(hasField(value, 'type'), 'malformed', 'the proof has no type')
     const { type } = value as { readonly type: unknown }
-    ensure(type !== spanProofType, 'other-type', 'a span proof needs verifySpans, or "diseq verify --spans"')
+    ensure(type !== spanProofType, 'other-type', 'a span proof needs verifySpans, or "diseq verify"')
     ensure(type !== selectionProofType, 'other-type', 'a selection proof needs verifySelection')
     const kind = kinds.find((known) => proofTypes[known] === type)
     if (kind === undefined) throw new ProofRefused('other-type', 'unknown to this verifier')

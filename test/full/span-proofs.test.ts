@@ -47,7 +47,7 @@ test('a quiet namespace among 2,000 blocks', async (t) => {
     fetch: (input, init) => urls.push(String(input)) && fetch(input, init),
   }
 
-  await t.test('its ten entries take under 30 KB, and only "verify --spans" accepts the proof', async () => {
+  await t.test('its ten entries take under 30 KB, and "verify" accepts the proof', async () => {
     const text = await exported('--spans')
     t.diagnostic(`${text.length} bytes`)
     assert.ok(text.length < 30_000, `${text.length} bytes`)
@@ -58,9 +58,7 @@ test('a quiet namespace among 2,000 blocks', async (t) => {
       blocks.flatMap(({ messages }) => messages.map(({ id }) => id)),
       ids,
     )
-    const { code, err } = await diseq(verify)
-    assert.equal(code, 1)
-    assert.match(err, /other-type: .*"diseq verify --spans"/)
+    assert.equal(await run(...verify), await run(...verify, '--spans'))
   })
 
   await t.test(

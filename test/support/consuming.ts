@@ -1,5 +1,7 @@
 // A namespace with signed, forged and unsigned messages, and nodes that freeze, for the tests of consumers.
 import { senderOfSeed, signMessage } from '../../src/client/index.ts'
+import { hashOfKey } from '../../src/client/sqlite/keys.ts'
+import { encodeKeyedContent } from '../../src/codec/index.ts'
 import { aMessage } from './chain-builder.ts'
 import { powerChange } from './power-change.ts'
 import { type ProvenChain, provenChain } from './proven-chain.ts'
@@ -37,6 +39,19 @@ export async function logChain(): Promise<ProvenChain> {
     const change = powers === undefined ? [] : [powerChange(chain.builder, powers)]
     await chain.builder.addBlock({ messages: [...messages, ...change] })
   }
+  return chain
+}
+
+/** `logChain`, and two blocks of Ann's requests in `log`. Block 8 has the keys `a` and `b`, and block 9 repeats `a`. */
+export async function requestChain(): Promise<ProvenChain> {
+  const chain = await logChain()
+  const request = (key: string, timestamp: number) => {
+    const data = encodeKeyedContent({ keyHash: hashOfKey(key), content: Buffer.from(`order ${key}`) })
+    const message = { ...aMessage('', { namespace: 'log' }), data, timestamp, expiresAt: 100 }
+    return signMessage({ trust: chain.trust, sender: ann, message })
+  }
+  await chain.builder.addBlock({ messages: [await request('a', 1), await request('b', 2)] })
+  await chain.builder.addBlock({ messages: [await request('a', 3)] })
   return chain
 }
 

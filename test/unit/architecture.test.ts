@@ -29,7 +29,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
   client:
-    /^(client|writing\/options|core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|period-end|read-client|stream-options)|signing\/.*|verifying\/(block-details|fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
+    /^(client|writing\/options|core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|period-end|read-client|stream-options)|signing\/.*|verifying\/(block-details|fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(content|cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
   sealed: /^(announcement|bidding|scheme|seal|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,

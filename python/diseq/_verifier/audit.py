@@ -3,6 +3,7 @@
 import math
 from collections import Counter
 
+from .content import content_fields
 from .headers import demand_checkpoint, demand_child
 from .namespace_proofs import read_blocks
 from .periods import IDLE_CHAIN_ADVICE, demand_not_ahead, time_text
@@ -85,7 +86,8 @@ class Audit:
         if 'reason' in verdict:
             self.reasons[verdict['reason']] += 1
         if 'reason' not in verdict or self.senders is None:
-            return {**entry, 'sender': None, 'content': message['data'].hex(), **verdict}
+            entry = {**entry, 'sender': None, 'content': message['data'], **verdict, **content_fields(message, verdict)}
+            return {**entry, 'content': entry['content'].hex()}
         return None
 
     def finish(self):

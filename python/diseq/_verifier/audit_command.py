@@ -83,7 +83,9 @@ def entry_text(entry: dict) -> str:
     name = entry.get('senderName') or entry['sender'] or '(%s)' % SKIP_WORDS[entry['reason']].replace('with a ', '')
     namespace = ' [%s]' % printable(entry['namespace']) if 'namespace' in entry else ''
     columns = time_text(entry['time']), entry['height'], entry['index'], namespace, printable(name), content_text(entry['content'])
-    return '%s  %d/%d%s  %s  %s' % columns
+    if 'requestKeyHash' in entry:
+        return '%s  %d/%d%s  %s  %s  request %s' % (*columns, entry['requestKeyHash'])
+    return '%s  %d/%d%s  %s  %s' % columns + '  may be a split blob' * ('mayBeSplitBlob' in entry)
 
 
 def content_text(digits):

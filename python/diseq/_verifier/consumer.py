@@ -5,6 +5,7 @@ import queue
 import threading
 from functools import lru_cache, partial
 
+from .content import content_fields
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
 from .iterators import ResumableIterator
@@ -293,8 +294,7 @@ def items_of(page, cursor, senders):
                 sender = {'sender': unlisted['sender']} if 'sender' in unlisted else {}
                 item = {'kind': 'skipped', **item, 'id': message['id'].hex(), 'namespace': message['namespace'], **sender, **verdict}
             else:
-                signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
-                item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **signed}
+                item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **content_fields(message, verdict)}
             cursor = {**cursor, 'number': cursor['number'] + 1, 'next': {'height': height, 'index': index + 1}}
             if index == messages[-1].index:
                 cursor.update(next={'height': height + 1, 'index': 0}, checkpoint=checkpoint)

@@ -2,6 +2,7 @@
 import { relative } from 'node:path'
 import { type Command, Option } from 'commander'
 import { type BlockReply, type SenderTrust, verifySignedMessage } from '../../client/index.ts'
+import { withoutRequestHeader } from '../../client/consumer/content.ts'
 import { checkFaultModel, formatHostPort, loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import { senderTrustOf } from '../../home/senders.ts'
@@ -227,7 +228,7 @@ function blockLine({ height, time, id, messages }: BlockReply, trust: SenderTrus
   const [message] = messages
   const verdict = message && verifySignedMessage({ trust, message, height })
   const first = verdict?.ok
-    ? `signed  ${formatData(verdict.content, 32)}`
+    ? `signed  ${formatData(withoutRequestHeader(verdict.content).content, 32)}`
     : message && formatData(message.data, 32)
   const sample = first === undefined ? '' : `  ${first}${messages.length > 1 ? ' …' : ''}`
   return `${formatClock(time)}  block ${height}  ${id.slice(0, 16)}…  ${plural(messages.length, 'message')}${sample}`

@@ -270,7 +270,7 @@ async function printMessages(options: Options, roots: TrustRoots | undefined, re
   const blocks =
     roots === undefined ? streamedBlocks(options, from, reader) : provenBlocks(options, from, roots, reader)
   const format = (block: PrintedBlock, message: Message, shown: Shown): string => {
-    if (reader.raw) return reader.raw(shown.content, { height: block.height, index: message.index })
+    if (reader.raw) return reader.raw(shown, { height: block.height, index: message.index })
     if (options.json) return jsonOf(block, message, shown.fields)
     return `${timeOf(block.time)}  ${lineOf(block, message, shown.columns(terminal))}`
   }

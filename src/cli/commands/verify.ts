@@ -8,6 +8,7 @@ import {
   isOutgrown,
   type Refused,
   selectionProofType,
+  spanProofType,
   type Trust,
   trustOfProof,
   verifyProof,
@@ -46,7 +47,7 @@ export function addVerifyCommand(program: Command, context: Context): void {
       'for a bare proof: the validator set changes from "diseq proof --sets" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
-    .option('--spans', 'expect a span proof, from "diseq proof --spans"; without this option one is refused')
+    .option('--spans', 'refuse anything but a span proof or a selection proof')
     .action((proof: string, options: Options) => verify(proof, options, context))
 }
 
@@ -72,11 +73,17 @@ async function verify(
   terminal.note(`diseq: ${path}: refused, ${verdict.reason}: ${describeRefusal(verdict, { trust, genesis })}`)
 }
 
-/** A selection proof needs no option, because its result has no `namespace` that a script could mistake. */
+/** `verifyProof` refuses the two kinds of proof that jump over blocks, which have verifiers of their own. */
 function verdictOf(claim: { readonly trust: Trust; readonly proof: unknown }, isSpanProof = false) {
   const verdict = (isSpanProof ? verifySpans : verifyProof)(claim)
-  const isSelection = !verdict.ok && String(claim.proof).includes(selectionProofType)
-  return isSelection ? verifySelection(claim) : verdict
+  if (verdict.ok) return verdict
+  const text = String(claim.proof)
+  if (!isSpanProof && verdict.reason === 'other-type' && text.includes(spanProofType)) {
+    const spans = verifySpans(claim)
+    // A selection proof can have that text in a namespace.
+    if (spans.ok || !text.includes(selectionProofType)) return spans
+  }
+  return text.includes(selectionProofType) ? verifySelection(claim) : verdict
 }
 
 function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; genesis: string }): string {

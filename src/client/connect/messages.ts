@@ -3,7 +3,7 @@ import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { withBytes } from '../json/outgoing.ts'
 import type { Item, MessageItem, ProgressItem, SkippedItem } from '../consumer/index.ts'
 import type { MessageId } from '../../types/index.ts'
-import { type Json, readJson } from './json.ts'
+import { type Json, jsonErrorOf, readJson } from './json.ts'
 
 export interface MessageInput {
   /** Bytes, or text, which is sent as UTF-8. A message has either this or `json`. */
@@ -44,12 +44,14 @@ export interface MessagePosition {
 
 /** An item of the kind `message`. */
 export interface Entry extends MessageItem {
-  /** `data` without the envelope of a valid signature. `sender` says whether it has one. */
+  /** `data` without the envelope of a valid signature and a request's header. `sender` says whether it is signed. */
   readonly content: Uint8Array
   /** `content` as UTF-8, with U+FFFD for invalid bytes. */
   readonly text: string
   /** `readJson(content)`: the same value in every language, or null. It is parsed at each access, and not enumerable. */
   readonly json?: unknown
+  /** Why `json` is null, such as a number that is too large; undefined if the content is accepted. It is not enumerable. */
+  readonly jsonError?: string | undefined
 }
 
 export type ConsumedItem = Entry | SkippedItem | ProgressItem
@@ -104,20 +106,33 @@ export const textProperty = {
   },
 }
 
-/** A program may replace it with a field of its own. */
 const jsonProperty = {
   configurable: true,
   get(this: Entry): Json {
     return readJson(this.content)
   },
-  set(this: Entry, value: unknown): void {
-    Object.defineProperty(this, 'json', { value, writable: true, enumerable: true })
+  set: replacing('json'),
+}
+
+const jsonErrorProperty = {
+  configurable: true,
+  get(this: Entry): string | undefined {
+    return jsonErrorOf(this.content)
   },
+  set: replacing('jsonError'),
+}
+
+/** A program may replace a computed property with a field of its own. */
+function replacing(name: string) {
+  return function (this: Entry, value: unknown): void {
+    Object.defineProperty(this, name, { value, writable: true, enumerable: true })
+  }
 }
 
 export function consumedOf(item: Item, text: PropertyDescriptor = textProperty): ConsumedItem {
   if (item.kind !== 'message') return item
   const entry = Object.assign(item, { content: item.content ?? item.data })
   Object.defineProperty(entry, 'json', jsonProperty)
+  Object.defineProperty(entry, 'jsonError', jsonErrorProperty)
   return Object.defineProperty(entry, 'text', text) as Entry
 }

@@ -16,6 +16,7 @@ import {
   type TrustedBlock,
 } from '../../proofs/index.ts'
 import type { MessageId, PublicKey } from '../../types/index.ts'
+import { mayBeSplitBlob, withoutRequestHeader } from './content.ts'
 import { type Cursor, positionOf, startOf, subjectOf, withPin } from './cursor.ts'
 import { cursorSince, firstPosition } from './start.ts'
 import { type FollowerOptions, followerOptionNames } from './options.ts'
@@ -83,8 +84,14 @@ export interface MessageItem {
   readonly sender?: PublicKey
   /** That key's name in `senders`. */
   readonly senderName?: string
-  /** What the sender signed: `data` without the envelope. */
+  /** What the sender signed: `data` without the envelope, and without the header of a replica's request. */
   readonly content?: Uint8Array
+  /** For a request from `Replica.submit`: the SHA-256 of its key, in hex. A retry can put a request into the log twice, so
+   *  skip a message whose sender and hash you have already seen. */
+  readonly requestKeyHash?: string
+  /** Set on an empty message in a rollup's namespace. It may stand for a blob that the blob API has split, whose data only
+   *  `blob.GetAll` returns. */
+  readonly mayBeSplitBlob?: true
   /** Resumes after this item. Store it in the same transaction as the item's effects. */
   readonly cursor: Cursor
 }
@@ -334,9 +341,9 @@ function itemOf(
     expiresAt === undefined
       ? { kind: 'message', number, height, time, index, id, namespace, data, timestamp, cursor }
       : { kind: 'message', number, height, time, index, id, namespace, data, timestamp, expiresAt, cursor }
-  if (!verdict.ok) return item
+  if (!verdict.ok) return mayBeSplitBlob(item) ? { ...item, mayBeSplitBlob: true } : item
   const { ok: _, ...sender } = verdict
-  return Object.assign(item, sender)
+  return Object.assign(item, sender, withoutRequestHeader(verdict.content))
 }
 
 /** Only a missing option turns the filter off. @throws RangeError */

@@ -1,14 +1,10 @@
 // Request keys in the log (docs/reference/replica-formats.md). python/diseq/_replica_keys.py is its counterpart.
-import { concatBytes } from '@noble/hashes/utils.js'
 import { sha256 } from '#crypto'
 import { fromHex } from '../../crypto/portable/hex.ts'
 import { assert } from '../../util/assert.ts'
-import type { Entry } from '../connect/index.ts'
 import type { Sql } from './sql.ts'
 
 const encoder = new TextEncoder()
-const tag = encoder.encode('\x0fdiseq/1/request')
-export const headerBytes = tag.length + 32
 /** Reused, because allocating a short input costs more than hashing it. */
 const scratch = new Uint8Array(4_096)
 
@@ -39,17 +35,6 @@ export function hashOfRequest(namespace: string, content: Uint8Array): Uint8Arra
   input[0] = written
   input.set(content, 1 + written)
   return sha256(input.subarray(0, 1 + written + content.length))
-}
-
-export function withHeader(keyHash: Uint8Array, content: Uint8Array): Uint8Array {
-  return concatBytes(tag, keyHash, content)
-}
-
-/** Undefined unless the message is validly signed, and starts with a header. */
-export function keyHashIn({ sender, content }: Entry): Uint8Array | undefined {
-  const hasHeader =
-    sender !== undefined && content.length >= headerBytes && tag.every((byte, at) => content[at] === byte)
-  return hasHeader ? content.subarray(tag.length, headerBytes) : undefined
 }
 
 /** The owner's record comes first: a new signing key may have been rejected for this key before it was admitted. A signing

@@ -1,7 +1,7 @@
 // The rules of `Replica.submit`. It stores nothing: the key travels in the message, and every replica skips a repeat, so
 // signing again is always safe.
 import { unescapePatterns } from '../core/names.ts'
-import { isReserved } from '../../codec/index.ts'
+import { encodeKeyedContent, isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
 import { hasTurnKey, type Turn, takeTurn } from '../connect/turns.ts'
@@ -13,7 +13,7 @@ import { signedLifeBlocks } from '../signing/sender-verdict.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
 import { EarlierRequest } from './earlier-requests.ts'
 import { ReplicaError } from './errors.ts'
-import { firstUseOf, hashOfKey, hashOfRequest, withHeader } from './keys.ts'
+import { firstUseOf, hashOfKey, hashOfRequest } from './keys.ts'
 import { positionIn } from './queries.ts'
 import { busyPauseMs, type Sql } from './sql.ts'
 import type { Store } from './store.ts'
@@ -146,7 +146,7 @@ export class Requests {
     }
     const message = {
       namespace,
-      data: withHeader(keyHash, data),
+      data: encodeKeyedContent({ keyHash, content: data }),
       ...(expiresAt !== undefined && { expiresAt }),
     }
     for (let attempt = 0; ; attempt++) {

@@ -1,10 +1,11 @@
 // Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
 // python/diseq/_replica_rules.py is its counterpart.
+import { decodeKeyedContent, envelopeContentOf } from '../../codec/index.ts'
 import type { Entry } from '../connect/index.ts'
 import { consumedOf, textProperty } from '../connect/messages.ts'
 import { withAllStatementsPortable, withPortableBindings } from './bindings.ts'
 import { badDatabase, ReplicaError } from './errors.ts'
-import { hashOfRequest, headerBytes, keyHashIn, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
+import { hashOfRequest, recordRepeat, recordUse, repeatOutcome } from './keys.ts'
 import { canonicalJson } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 import { ReusedWrites } from './reused-writes.ts'
@@ -88,9 +89,13 @@ export class Rules {
 
   /** Applies a message unless its key is known, and returns the outcome as canonical JSON. Call `check` next. */
   outcomeOf(entry: Entry): string {
-    const keyHash = this.#version > 0 ? keyHashIn(entry) : undefined
-    if (keyHash === undefined) return this.#apply(entry, entry.content)
-    const [sender, content] = [entry.sender as string, entry.content.subarray(headerBytes)]
+    const { sender } = entry
+    if (sender === undefined) return this.#apply(entry, entry.content)
+    // `consume` takes a request header off `content`, but at version 0 the header is part of what the rules see.
+    const signed = envelopeContentOf(entry.data)
+    const keyed = this.#version > 0 ? decodeKeyedContent(signed) : undefined
+    if (keyed === undefined) return this.#apply(entry, signed)
+    const { keyHash, content } = keyed
     const request = { sender, owner: this.ownerOf(sender), keyHash }
     const own = { requestHash: hashOfRequest(entry.namespace, content), number: entry.number }
     if (!recordUse(this.#sql, request, own)) {
@@ -133,12 +138,17 @@ const textWithoutNul = {
   },
 }
 
+/** Members on release 0.10.0 lack these fields, and must get the same outcomes. */
+const readersFields = ['requestKeyHash', 'mayBeSplitBlob']
+
 /** The message as `apply` sees it. */
 function entryWith(entry: Entry, content: Uint8Array): Entry {
-  if (content === entry.content && !content.includes(0) && !entry.namespace.includes('\0')) return entry
+  const isPlain = content.length === entry.content.length && !readersFields.some((name) => name in entry)
+  if (isPlain && !content.includes(0) && !entry.namespace.includes('\0')) return entry
   // A spread would decode the text, which costs more than the rest of the copy.
   const fields: Record<string, unknown> = {}
-  for (const name in entry) if (name !== 'text') fields[name] = entry[name as keyof Entry]
+  for (const name in entry)
+    if (name !== 'text' && !readersFields.includes(name)) fields[name] = entry[name as keyof Entry]
   fields.content = content
   fields.namespace = withoutNul(entry.namespace)
   return consumedOf(fields as unknown as Entry, textWithoutNul) as Entry

@@ -66,6 +66,11 @@ export function SenderCard({ content, height }: Props) {
       <p>
         Signed by <code class="whole">{sender}</code>
       </p>
+      {content.requestKeyHash !== undefined && (
+        <p>
+          A replica's request. The hash of its key is <code class="whole">{content.requestKeyHash}</code>
+        </p>
+      )}
       {name !== undefined ? (
         <p>
           This is the key of <strong>{name}</strong> in your {list}.

@@ -1,5 +1,6 @@
 // Resolves searches that need requests to the node.
 import { ClientError } from '../../client/index.ts'
+import { withoutRequestHeader } from '../../client/consumer/content.ts'
 import { bytesToHex, decodeEnvelope, maxNamespaceBytes } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/portable/index.ts'
 import type { ProvenKey, Verdict } from '../../proofs/index.ts'
@@ -98,8 +99,9 @@ async function hasContent(
     data !== undefined && wanted.some((each) => equalBytes(each, data))
   if (isWanted(message.data)) return true
   // A copy with a bad signature must not hide the original.
+  const claimed = decodeEnvelope(message.data)?.content
   return (
-    isWanted(decodeEnvelope(message.data)?.content) &&
+    isWanted(claimed && withoutRequestHeader(claimed).content) &&
     isWanted((await verify({ kind: 'content', message, height })).data)
   )
 }

@@ -1,4 +1,5 @@
 // Interprets message data that has a known structure: signed envelopes, change requests, evidence and sealed messages.
+import { mayBeSplitBlob, withoutRequestHeader } from '../../client/consumer/content.ts'
 import { verifySignedMessage } from '../../client/index.ts'
 import {
   decodeAnswer,
@@ -19,6 +20,8 @@ export interface Content {
   /** The signed content if there is a sender, otherwise the message's data. */
   readonly data: Uint8Array
   readonly sender?: string
+  /** In hex, if the signed content is a replica's request. */
+  readonly requestKeyHash?: string
   /** Why a message that claims a sender has none. */
   readonly senderError?: { readonly label: string; readonly detail: string }
   /** Set for protocol messages, which are displayed as a summary instead of bytes. */
@@ -39,8 +42,10 @@ const changeRequestNamespace = 'diseq/validators'
 const evidenceNamespace = 'diseq/evidence'
 
 /** A cheap test for whether `decodeContent` may find anything. */
-export function isStructured({ namespace, data }: Message): boolean {
+export function isStructured(message: Message): boolean {
+  const { namespace, data } = message
   return (
+    mayBeSplitBlob(message) ||
     namespace === changeRequestNamespace ||
     namespace === evidenceNamespace ||
     decodeEnvelope(data) !== undefined ||
@@ -56,6 +61,11 @@ export function decodeContent(
   const { data, namespace } = message
   if (namespace === evidenceNamespace)
     return { data, summary: { label: 'evidence', text: 'of double-signing' } }
+  if (mayBeSplitBlob(message))
+    return {
+      data,
+      summary: { label: 'empty', text: 'may stand for a split blob, which the blob API returns' },
+    }
   const change = namespace === changeRequestNamespace ? decodeSetChange(data) : undefined
   if (change?.ok) {
     const before = trust.sets.findLast(({ set }) => set.number === change.value.request.number - 1)?.set
@@ -69,7 +79,8 @@ export function decodeContent(
   // Requests to open and decryption shares count only if unsigned.
   const summary =
     sealedKindOf(verdict.content) === 'sealed' ? summarizeSealed(trust, verdict.content) : undefined
-  return { data: verdict.content, sender: verdict.sender, summary }
+  const { content, ...request } = withoutRequestHeader(verdict.content)
+  return { data: content, sender: verdict.sender, ...request, summary }
 }
 
 /** Goes by the format alone: anyone can send these bytes. */

@@ -5,6 +5,7 @@ import { withEnvelope } from '../../../src/client/signing/signing.ts'
 import {
   encodeAnswer,
   encodeCall,
+  encodeKeyedContent,
   encodeSealed,
   messageIdOf,
   setOfGenesis,
@@ -68,4 +69,16 @@ test('a signed bid has a sender and a label, and an altered copy has neither', a
   const signed = await withEnvelope({ trust, message: { ...sealedUntil(1), expiresAt: 10 }, sender })
   assert.deepEqual([decode(signed).sender, decode(signed).summary.label], [sender.publicKey, 'sealed'])
   assert.deepEqual(Object.keys(decode({ ...signed, namespace: 'other' })), ['data', 'senderError'])
+})
+
+test("a replica's request shows its content and its key's hash, and a rollup's empty message says what it may be", async () => {
+  const sender = senderOfSeed(new Uint8Array(32).fill(1))
+  const data = encodeKeyedContent({ keyHash: new Uint8Array(32).fill(0xab), content: Uint8Array.of(7) })
+  const request = decode(
+    await withEnvelope({ trust, message: { data, timestamp: 0, expiresAt: 10 }, sender }),
+  )
+  assert.deepEqual([[...request.data], request.requestKeyHash], [[7], id])
+  const empty = { data: new Uint8Array(), namespace: `0x${'1'.repeat(20).padStart(58, '0')}`, timestamp: 0 }
+  assert.match(decode(empty).summary.text, /split blob/)
+  assert.equal(isStructured({ ...empty, namespace: 'orders' }), false)
 })

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { connect } from '../../../../src/client/connect/index.ts'
 import { replicate } from '../../../../src/client/sqlite/index.ts'
 import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
-import { ann, logChain } from '../../../support/consuming.ts'
+import { ann, logChain, requestChain } from '../../../support/consuming.ts'
 import { provenChain } from '../../../support/proven-chain.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -204,3 +204,43 @@ for (const release of ['0.6.0', '0.9.0'])
     await assert.rejects(submit('two', 'applied'), { code: 'pruned' })
     assert.equal(sign.callCount(), 0)
   })
+
+test('a database of release 0.10.0 resumes with its digest and its request keys', async (t) => {
+  // That release has applied blocks 1 to 8, so only the stored keys can tell that block 9 has a repeat.
+  const [file, nodes] = [earlierFile(t, '0.10.0'), { 'http://a': new ChainNode(await requestChain()) }]
+  const [{ replica, diseq }, fresh] = await Promise.all(
+    [file, ':memory:'].map((each) => start(t, nodes, each)),
+  )
+  const sign = t.mock.method(diseq, 'sign').mock
+  const submit = (data: string, key: string) => replica.submit({ namespace: 'log', data }, { key })
+  await Promise.all([replica.caughtUp(), fresh.replica.caughtUp()])
+  assert.deepEqual([await submit('order a', 'a'), await submit('order b', 'b')], [7, 8])
+  await assert.rejects(submit('other', 'a'), { code: 'key-conflict' })
+  assert.deepEqual(replica.digest(), fresh.replica.digest())
+  assert.deepEqual(
+    [replica.status.number, replica.status.digest, sign.callCount()],
+    [9, '7bc2f72d4e0823c4cc8a433e983e52af220b6acc248cb814321a312569ccbb8b', 0],
+  )
+})
+
+test('consume takes the header off a request, and apply sees it only at version 0', async (t) => {
+  const nodes = { 'http://a': new ChainNode(await requestChain()) }
+  const apply = (_: unknown, entry: { content: Uint8Array }) => [
+    entry.content.length,
+    'requestKeyHash' in entry,
+  ]
+  const lastOutcomes = async (options: object) => {
+    const { replica } = await start(t, nodes, ':memory:', { apply, from: 8, to: 9, ...options })
+    return (await Array.fromAsync(replica.outcomes({ after: 0 }))).map(({ outcome }) => String(outcome))
+  }
+  assert.deepEqual(await lastOutcomes({}), ['7,false', '7,false'])
+  assert.deepEqual(await lastOutcomes({ strict: true }), ['55,false', '55,false', '55,false'])
+  const { diseq } = await start(t, nodes)
+  const items = await Array.fromAsync(diseq.consume({ namespace: 'log', from: 8, to: 9 }))
+  assert.deepEqual(
+    items.flatMap((item) =>
+      item.kind === 'message' ? `${item.text} ${item.requestKeyHash?.slice(0, 8)}` : [],
+    ),
+    ['order a ca978112', 'order b 3e23e816', 'order a ca978112'],
+  )
+})

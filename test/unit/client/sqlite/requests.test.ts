@@ -4,7 +4,8 @@ import type { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import { type Entry, NotSequencedError } from '../../../../src/client/connect/index.ts'
 import { ClientError } from '../../../../src/client/index.ts'
-import { hashOfKey, withHeader } from '../../../../src/client/sqlite/keys.ts'
+import { hashOfKey } from '../../../../src/client/sqlite/keys.ts'
+import { encodeKeyedContent } from '../../../../src/codec/index.ts'
 import type { ModelLog } from '../../../support/model-log.ts'
 import {
   aFile,
@@ -18,7 +19,7 @@ import { waitFor } from '../../../support/wait.ts'
 
 const keyed = (key: string, text: string) => ({
   namespace: 'app',
-  data: withHeader(hashOfKey(key), Buffer.from(text)),
+  data: encodeKeyedContent({ keyHash: hashOfKey(key), content: Buffer.from(text) }),
 })
 const down = () =>
   Promise.reject(new ClientError('unreachable', 'down', { node: 'node', mayBecomeFinal: false }))

@@ -7,6 +7,7 @@ import { type Entry, readJson } from '../../../../src/client/connect/index.ts'
 import { digestTables, type ReplicateOptions, replicate } from '../../../../src/client/sqlite/index.ts'
 import { ModelLog } from '../../../support/model-log.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
+import { jsonErrorOf } from '../../../../src/client/connect/json.ts'
 import json from '../../../vectors/message-json.json' with { type: 'json' }
 import tables from '../../../vectors/replica-tables.json' with { type: 'json' }
 
@@ -39,7 +40,8 @@ const atSecond =
     number === 2 && db.exec(sql)
 
 test('readJson gives the values of the vectors, and null for anything else', () => {
-  for (const { text, value } of json.texts) {
+  for (const { text, value, error } of json.texts) {
+    assert.equal(jsonErrorOf(Buffer.from(text)), error, text)
     assert.equal(JSON.stringify(readJson(text)), value, text)
     assert.deepEqual(readJson(Buffer.from(text)), JSON.parse(value), text)
   }
