@@ -55,12 +55,16 @@ class Replica(ReplicaCore):
         self.close()
 
     def close(self) -> None:
-        """Waits for a running `apply`, and closes the replica's own connections. The client and `db` stay open."""
+        """Waits for a running `apply`, closes the replica's own connections, and makes `db` writable again. The client
+        and `db` stay open."""
         self._require_same_process()
         self._is_released = True
         self._stop()
         self._notify()
         self._close_if_stopped(patience=-1)
+        # The rules themselves may close the replica, and must not use that connection.
+        if not self._is_applying:
+            self._restore_given()
 
     def join(self) -> None:
         """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""
@@ -212,7 +216,8 @@ class AsyncReplica(ReplicaCore):
         await self.close()
 
     async def close(self) -> None:
-        """Waits for a running `apply`, and closes the replica's own connections. The client and `db` stay open."""
+        """Waits for a running `apply`, closes the replica's own connections, and makes `db` writable again. The client
+        and `db` stay open."""
         self._is_released = True
         self._stop()
         self._notify()
@@ -223,6 +228,7 @@ class AsyncReplica(ReplicaCore):
             await stop(list(self._prunings))
         if not self._connections.is_closed:
             await self._off_loop(partial(self._close_if_stopped, patience=-1))
+        self._restore_given()
 
     async def join(self) -> None:
         """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""

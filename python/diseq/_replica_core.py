@@ -19,6 +19,7 @@ from ._errors import AbortedError, WaitTimeoutError
 from ._items import Entry, Progress
 from ._reading import Closes
 from ._replica_queries import LAST, Applied, Digest, digest_in, digest_with_tables_in, outcomes_after, position_in
+from ._replica_read_only import ReadOnly
 from ._replica_requests import Host
 from ._replica_sql import ReplicaError, is_busy
 from ._replica_steps import Pause
@@ -104,6 +105,7 @@ class ReplicaCore:
             self._stop()
         else:
             self._range['cursor'] = cursor
+        self._read_only = None if self._connections.own is db else ReadOnly(db)
 
     @property
     def status(self) -> ReplicaStatus:
@@ -277,6 +279,8 @@ class ReplicaCore:
             if not is_busy(error):
                 raise
             return Pause(min(deadline.left(is_locked=True), busy_pause(next(busy_attempts))))
+        finally:
+            self._restore_given()
         return Pause(min(deadline.left(self._busy_count > 0), WAKE_SECONDS)) if found is None else found
 
     def _find_without_waiting(self, find: Callable[[], T | None]) -> T | None:
@@ -303,6 +307,11 @@ class ReplicaCore:
                     self._store.close()
             finally:
                 self.lock.release()
+
+    def _restore_given(self) -> None:
+        """Ends `query_only` on the program's connection if the replica has stopped. Call it in the program's thread."""
+        if self._ends and self._read_only:
+            self._read_only.release()
 
     def _stop_with_client(self) -> None:
         """The consumer alone would miss a `close` that precedes its first step."""

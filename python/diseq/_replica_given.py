@@ -51,8 +51,7 @@ class GivenConnection:
             with self._watching() if is_watched else nullcontext():
                 yield
         except Exception as error:
-            # The replica holds the write lock, so only another connection can find the database locked.
-            if is_busy(error) or is_busy(error.__cause__):
+            if _is_write_of_other(error) or _is_write_of_other(error.__cause__):
                 raise bad_database(_USES_GIVEN) from error
             if is_watched or count() == before:
                 raise
@@ -96,6 +95,11 @@ class GivenConnection:
         elif kind is not operator.methodcaller:
             return False
         return first is self._given or (isinstance(first, sqlite3.Cursor) and first.connection is self._given)
+
+
+def _is_write_of_other(error: BaseException | None) -> bool:
+    """The replica holds the write lock, so only another connection can find the database locked or read-only."""
+    return is_busy(error) or getattr(error, 'sqlite_errorname', None) == 'SQLITE_READONLY'
 
 
 def _no_uses() -> None:

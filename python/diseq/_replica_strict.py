@@ -54,6 +54,9 @@ class Strictness:
         self._may_have_changed = True
         # Whether a statement that writes to `diseq_rules` was compiled during `guard`, whose start expires all others.
         self._may_write_rules = False
+        # Otherwise SQLite reads a misspelled "column" as text, where JavaScript's drivers throw.
+        db.setconfig(sqlite3.SQLITE_DBCONFIG_DQS_DML, False)
+        db.setconfig(sqlite3.SQLITE_DBCONFIG_DQS_DDL, False)
         self._set_flags()
 
     def reset(self) -> None:

@@ -40,6 +40,29 @@ class Connections(ReplicaCase):
         replica.close()
         self.assertEqual(replica.status.number, 1)
 
+    def test_the_programs_connection_is_read_only_until_its_last_replica_has_closed(self) -> None:
+        db = self.open()
+        replicas = [self.start(Log('a'), db) for _ in range(2)]
+        replicas[0].caught_up()
+        for replica in replicas:
+            with self.assertRaisesRegex(sqlite3.OperationalError, 'readonly database'):
+                db.execute('DELETE FROM lines')
+            db.rollback()
+            replica.close()
+        self.assertEqual(db.execute('DELETE FROM lines').rowcount, 1)
+
+    def test_join_restores_a_connection_that_is_bound_to_the_programs_thread(self) -> None:
+        with closing(sqlite3.connect(self.file)) as db:
+            self.start(Log('a'), db, last=1).join()
+            self.assertEqual(db.execute('PRAGMA query_only').fetchall(), [(0,)])
+
+    def test_an_unknown_column_in_double_quotes_is_an_error(self) -> None:
+        def apply(own: sqlite3.Connection, _: Entry) -> object:
+            return own.execute('SELECT "txet" FROM lines').fetchall()
+
+        with self.assertLogs('diseq'), self.assertRaisesRegex(diseq.ReplicaError, 'no such column'):
+            self.start(Log('a'), self.open(), apply=apply).caught_up()
+
     def test_the_wal_is_emptied_once_a_reader_has_finished_although_no_block_comes(self) -> None:
         async def main() -> None:
             log, db, wal = Log('a b'), self.open(), Path(f'{self.file}-wal')

@@ -4,7 +4,7 @@ import { ByteWriter } from './writer.ts'
 const tag = new TextEncoder().encode('\x0fdiseq/1/request')
 const contentAt = tag.length + 32
 
-export interface KeyedContent {
+interface KeyedContent {
   /** The SHA-256 of the request key. */
   readonly keyHash: Uint8Array
   readonly content: Uint8Array

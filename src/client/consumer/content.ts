@@ -2,7 +2,7 @@
 // python/diseq/_verifier/content.py is its counterpart.
 import { bytesToHex, decodeKeyedContent } from '../../codec/index.ts'
 
-export interface SignedContent {
+interface SignedContent {
   readonly content: Uint8Array
   /** In hex. */
   readonly requestKeyHash?: string

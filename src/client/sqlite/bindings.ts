@@ -87,12 +87,17 @@ function parameterOf(given: unknown): unknown {
   if (isPlainObject(given))
     return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
   // The drivers would bind its numbers as REAL. Converting them would silently change the results of earlier releases.
-  if (typeof given === 'object' && given !== null && !ArrayBuffer.isView(given))
+  if (typeof given === 'object' && given !== null && !isBinary(given))
     throw new TypeError('named parameters must be in a plain object; pass { ...instance }')
   return boundValueOf(given)
 }
 
+function isBinary(value: object): boolean {
+  return ArrayBuffer.isView(value) || value instanceof ArrayBuffer
+}
+
 function boundValueOf(value: unknown): unknown {
+  if (value instanceof ArrayBuffer) return boundValueOf(new Uint8Array(value))
   if (typeof value === 'boolean' || Number.isSafeInteger(value)) return BigInt(value as boolean | number)
   return ArrayBuffer.isView(value) && value.byteLength === 0 ? emptyBlob : (value ?? null)
 }

@@ -2,7 +2,7 @@
 // python/diseq/_replica_connections.py is its counterpart.
 import { badDatabase } from './errors.ts'
 import type { DriverDatabase, SqliteDatabase } from './ports.ts'
-import { busyTimeoutMs, isBusy, Sql } from './sql.ts'
+import { busyTimeoutMs, isBusy, Sql, unlessBusy } from './sql.ts'
 
 /** What a program can add to a connection that changes the results of the same SQL. */
 const customizations = `SELECT 'the function ' || name FROM pragma_function_list WHERE NOT builtin
@@ -10,6 +10,9 @@ const customizations = `SELECT 'the function ' || name FROM pragma_function_list
 
 const usesProgramsConnection =
   'the rules use the connection that was passed to replicate, which does not see their changes; use their argument db'
+
+/** For each connection of the program: how many running replicas keep it read-only, and its setting before the first. */
+const protections = new WeakMap<SqliteDatabase, { count: number; readonly before: number }>()
 
 /** Another connection of the same driver. */
 export function connectionLike(db: SqliteDatabase, file: string): DriverDatabase {
@@ -20,6 +23,7 @@ export class Connections {
   /** The replica's connection. It is the program's if the database is in memory, or if `open` returns that. */
   readonly own: Sql
   readonly given: Sql
+  #isProtecting = false
 
   constructor(given: Sql, open: (() => SqliteDatabase) | undefined) {
     const file = fileOf(given)
@@ -40,8 +44,24 @@ export class Connections {
     }
   }
 
+  /** Makes the program's connection read-only until `close`, because a write there would change only this replica. */
+  protectGiven(): void {
+    const { given } = this
+    if (given === this.own) return
+    const protection = protections.get(given.db) ?? { count: 0, before: Number(given.pragma('query_only')) }
+    setQueryOnly(given, 1)
+    protection.count += 1
+    protections.set(given.db, protection)
+    this.#isProtecting = true
+  }
+
   close(): void {
     if (this.own !== this.given) (this.own.db as DriverDatabase).close?.()
+    const protection = this.#isProtecting ? protections.get(this.given.db) : undefined
+    this.#isProtecting = false
+    if (protection === undefined || --protection.count > 0) return
+    protections.delete(this.given.db)
+    if (isOpen(this.given)) setQueryOnly(this.given, protection.before)
   }
 
   /** Runs the rules. They are synchronous, so whatever uses the program's connection meanwhile is part of them. */
@@ -58,8 +78,8 @@ export class Connections {
         rules()
         if (hasRead(given)) throw badDatabase(usesProgramsConnection)
       } catch (error) {
-        // The replica holds the write lock, so only another connection can find the database locked.
-        if (isBusy(Object(error).cause ?? error) || hasRead(given)) throw badDatabase(usesProgramsConnection)
+        if (isWriteOfOther(Object(error).cause ?? error) || hasRead(given))
+          throw badDatabase(usesProgramsConnection)
         throw error
       } finally {
         if (given.isInTransaction) given.db.exec('ROLLBACK')
@@ -114,10 +134,24 @@ function fileOf(sql: Sql): string {
   return String(sql.row('PRAGMA database_list')?.file)
 }
 
+/** SQLite applies this pragma when it compiles it, so it also holds if better-sqlite3 refuses to run it during a query. */
+function setQueryOnly(sql: Sql, value: number): void {
+  unlessBusy(() => sql.db.prepare(`PRAGMA query_only = ${value}`).run())
+}
+
+/** The replica holds the write lock, so only another connection can find the database locked or read-only. */
+function isWriteOfOther(error: unknown): boolean {
+  return isBusy(error) || Object(error).message === 'attempt to write a readonly database'
+}
+
+function isOpen(sql: Sql): boolean {
+  const { isOpen, open } = sql.db as { isOpen?: boolean; open?: unknown }
+  return (isOpen ?? open) === true
+}
+
 /** False if the program has closed the connection, or has a transaction or a query open. */
 function isIdle(sql: Sql): boolean {
-  const { isOpen, open } = sql.db as { isOpen?: boolean; open?: unknown }
-  return (isOpen ?? open) === true && !sql.isInTransaction && !hasRead(sql)
+  return isOpen(sql) && !sql.isInTransaction && !hasRead(sql)
 }
 
 /** No driver has `sqlite3_txn_state`, but SQLite refuses a checkpoint on a connection that holds a read lock. */

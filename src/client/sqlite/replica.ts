@@ -158,7 +158,7 @@ export class Replica<Result = Outcome> {
     if (this.#end.signal.reason !== this.#closed) throw this.#end.signal.reason
   }
 
-  /** Stops applying messages, and closes the replica's own connection. The client and `db` stay open. */
+  /** Stops applying messages, closes the replica's own connection, and makes `db` writable again. The client and `db` stay open. */
   async close(): Promise<void> {
     this.#release()
     await this.#following

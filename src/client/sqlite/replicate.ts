@@ -41,7 +41,7 @@ type ReplicaOf<Result> = unknown extends Result
     : never
 
 /** Starts applying the messages of `namespaces` to the database of `db`, each exactly once and in the chain's order. It
- *  writes on a connection of its own, unless the database is in memory.
+ *  writes on a connection of its own, and keeps `db` read-only while it runs, unless the database is in memory.
  *  @throws TypeError, RangeError for an invalid or unknown option; ReplicaError `bad-database`, `outdated` */
 export function replicate<Db extends SqliteDatabase, Result = Outcome>(
   diseq: Connection,

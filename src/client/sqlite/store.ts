@@ -54,6 +54,7 @@ export class Store {
       if (!this.isSuperseded(cursor) && !isOfSubject(cursor, subject))
         this.#transaction(() => this.#changeSubject(subject, from))
       this.#checkStart(from)
+      this.#connections.protectGiven()
     } catch (error) {
       this.close()
       throw error

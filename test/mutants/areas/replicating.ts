@@ -3,6 +3,16 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'programs-connection-stays-writable',
+    patch: { file: 'client/sqlite/connections.ts', from: 'setQueryOnly(given, 1)', to: '' },
+    killedBy: 'is read-only until the last replica that runs on it has closed',
+  },
+  {
+    name: 'version-0-loses-the-request-header',
+    patch: { file: 'client/sqlite/rules.ts', from: 'envelopeContentOf(entry.data)', to: 'entry.content' },
+    killedBy: 'apply sees it only at version 0',
+  },
+  {
     name: 'locked-replica-looks-current',
     patch: { file: 'client/sqlite/replica.ts', from: ' && !this.#isLocked', to: '' },
     killedBy: 'and does not look current meanwhile',

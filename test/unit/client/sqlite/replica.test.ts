@@ -256,15 +256,16 @@ test('a comparison finds a wrong outcome at any message, however far either repl
 })
 
 test('replicas with equal outcomes are equal only if their tables are, and say if those were not compared', async (t) => {
-  const log = logOf('a b')
-  const [own, other] = [start(t, log, aFile(t)), start(t, log)]
+  const [log, file] = [logOf('a b'), aFile(t)]
+  const [own, other] = [start(t, log, file), start(t, log)]
   await Promise.all([own.atTip(), other.atTip()])
   const resultWith = async (change: object) =>
     (await own.replica.compare((at) => ({ ...other.replica.digest(at), ...change }))).result
   assert.equal(await resultWith({}), 'equal')
   assert.equal(await resultWith({ tables: undefined }), 'same-outcomes')
   await assert.rejects(resultWith({ tables: 'none' }), TypeError)
-  own.db.exec("UPDATE lines SET text = 'c' WHERE text = 'b'")
+  using writer = new DatabaseSync(file)
+  writer.exec("UPDATE lines SET text = 'c' WHERE text = 'b'")
   assert.equal(await resultWith({}), 'tables-differ')
   assert.deepEqual(Object.keys(own.replica.digest(1)), ['number', 'digest'])
 })
@@ -294,7 +295,8 @@ test('a replica waits for another writer without blocking the thread, and does n
   const [log, file] = [logOf('a'), aFile(t)]
   const exec = t.mock.method(DatabaseSync.prototype, 'exec').mock
   const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
-  const { db, replica, submit } = start(t, log, file, { open })
+  const { replica, submit } = start(t, log, file, { open })
+  using db = new DatabaseSync(file)
   await replica.caughtUp()
   assert.equal(replica.status.lag, 0)
   exec.resetCalls()
@@ -321,6 +323,39 @@ test("neither a query nor a rollback on the program's connection affects the rep
   await submit('d', 'd')
   db.exec('ROLLBACK')
   assert.equal(lines(), 'a b c d')
+})
+
+test("the program's connection is read-only until the last replica that runs on it has closed", async (t) => {
+  const log = logOf('a')
+  const { db, replica, lines } = start(t, log, aFile(t))
+  const second = replicate(log.connect(), db, { namespaces: ['app'], apply: append, owner })
+  await replica.caughtUp()
+  for (const each of [replica, second]) {
+    assert.throws(() => db.exec('DELETE FROM lines'), /readonly database/)
+    assert.equal(lines(), 'a')
+    await each.close()
+  }
+  assert.equal(db.prepare('DELETE FROM lines').run().changes, 1)
+})
+
+test('a connection that was read-only stays so, and one that the program has closed is left alone', async (t) => {
+  const db = new DatabaseSync(aFile(t))
+  const run = () => replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => null, owner })
+  db.exec('PRAGMA query_only = ON')
+  await run().close()
+  assert.equal(db.prepare('PRAGMA query_only').get()?.query_only, 1)
+  const replica = run()
+  db.close()
+  await replica.caughtUp()
+  await replica.close()
+})
+
+test('an ArrayBuffer is bound as a BLOB', async (t) => {
+  const apply = (db: DatabaseSync) =>
+    [new Uint8Array([7]).buffer, new ArrayBuffer(0)].map(
+      (buffer) => db.prepare('SELECT quote(?) AS text').get(buffer as never)?.text,
+    )
+  assert.deepEqual(await start(t, logOf(), ':memory:', { apply }).submit('a', 'a'), ["X'07'", "X''"])
 })
 
 test("rules that use the program's connection are refused, unless open returns it", async (t) => {
