@@ -41,7 +41,7 @@ const outputsOf: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** These work on root's files too. They drop root themselves, or leave the home to a child (home/owner-process.ts). */
-const mixedCommands = ['accounts', 'backup', 'debug', 'move', 'restore']
+const mixedCommands = ['accounts', 'backup', 'debug', 'move', 'restore', 'signing']
 
 interface Pending {
   readonly owner: Owner

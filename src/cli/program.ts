@@ -1,5 +1,6 @@
 // The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
+import { refuseRehearsal } from '../home/backup/rehearsal.ts'
 import { refuseHalfRestored } from '../home/backup/unfinished-restore.ts'
 import { softwareVersion } from '../node/version.ts'
 import { type Context, defaultNode, hasDefaultNode } from './command.ts'
@@ -147,6 +148,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     const handlesRestore =
       command.name() === 'restore' || ['kubernetes', 'service'].includes(command.parent?.name() ?? '')
     if (typeof home === 'string' && !handlesRestore) refuseHalfRestored(home)
+    if (typeof home === 'string' && ['start', 'signer', 'resume'].includes(command.name()))
+      refuseRehearsal(home)
     if (typeof home === 'string' && needsAccount(command))
       (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
     const finishHome =

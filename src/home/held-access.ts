@@ -1,21 +1,11 @@
-// The tokens, peers and anonymous rights that a restore has brought back. The operator may have revoked any of them since the backup, so the node
-// refuses them until `diseq access confirm`. Tokens that are issued after the restore are not among them.
-import { type AccountsFile, anonymousGrants } from '../accounts/index.ts'
+// The tokens, peers and anonymous rights that an old copy of a home has brought back. The operator may have revoked any of them
+// since, so the node refuses them until `diseq access confirm`. Tokens that are issued later are not among them.
 import { isJson } from '../util/json.ts'
 import { HomeError } from './home-error.ts'
 import { isThere, readTextFile } from './text.ts'
 
 /** Token hashes, peer ids and the names of anonymous entries, by their entry: `account NAME` or `peer ID`. */
 type HeldAccess = Readonly<Record<string, readonly string[]>>
-
-export function heldAccessOf(file: AccountsFile | undefined, peers: readonly string[]): HeldAccess {
-  const accounts = Object.entries(file?.accounts ?? {}).map(([name, { tokens = [], peers = [] }]) => [
-    `account ${name}`,
-    [...tokens, ...peers],
-  ])
-  const anonymous = anonymousGrants(file).map((name) => [`account ${name}`, [name]])
-  return Object.fromEntries([...accounts, ...anonymous, ...peers.map((peer) => [`peer ${peer}`, [peer]])])
-}
 
 /** @throws HomeError if the file is damaged, which must not admit what it held. */
 export function readHeldAccess(path: string): HeldAccess {

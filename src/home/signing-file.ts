@@ -27,6 +27,8 @@ export interface OpenedRecord {
   readonly databaseNumber: number
   /** Why a node would refuse to sign with this record; undefined if it would sign. */
   readonly problem: string | undefined
+  /** Whether the key has voting power in the latest set that the database has, or else in the genesis file. */
+  readonly isValidator: boolean
 }
 
 /** Runs `action` on the signing record in a validator's home.
@@ -60,7 +62,8 @@ export async function withSigningRecord<T>(
     record = await openRecord(home, { genesis, votingKey, replacesDamaged })
     const databaseNumber = database === undefined ? 0 : readSigningNumber(database)
     const problem = checkAgainstDatabase(record, databaseNumber)?.reason
-    return await action({ record, databaseNumber, problem })
+    const isValidator = registry.some((each) => each.votingKey === votingKey && each.power > 0)
+    return await action({ record, databaseNumber, problem, isValidator })
   } finally {
     await giveBack(record, unlock)
     await database?.close()
@@ -99,7 +102,7 @@ export function openRecord(
  *  too, so they recover once they are in place. */
 export function startRecovery(
   home: string,
-  { record, databaseNumber }: Omit<OpenedRecord, 'problem'>,
+  { record, databaseNumber }: Pick<OpenedRecord, 'record' | 'databaseNumber'>,
   decision?: Parameters<SigningRecord['startRecovery']>[1],
 ): Promise<void> {
   distrustWaitingKeys(home)

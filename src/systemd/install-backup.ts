@@ -1,7 +1,7 @@
 // The part of an installation that sets up encrypted backups: daily, and after each change of keys, accounts or settings.
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { type LastBackup, lastBackupPath } from '../home/backup/last-backup.ts'
 import { otherOwnerOf } from '../home/owner.ts'
 import { homePaths } from '../home/home-paths.ts'
@@ -12,13 +12,15 @@ import { isHidden, isInside, retiredUnits, units } from './layout.ts'
 import { ifThere, isSymlink, namesIn, statsOf, textOf } from './optional-files.ts'
 import type { NodeHome, RunTask } from './owner-tasks.ts'
 import { closedParentOf, inputsOf, requireReachable, shareFiles } from './ownership.ts'
-import { type Password, Repository, repositoryIdOf, withoutPassword } from './restic.ts'
+import { directoryOf, type Password, Repository, repositoryIdOf, withoutPassword } from './restic.ts'
 import { listSnapshots, snapshotsOf } from './snapshots.ts'
 import { reportingWait, ServiceError, systemdPath, type Variables } from './system.ts'
 
 export interface BackupOptions {
   /** The restic repository. Defaults to the one in backup.env. */
   readonly repository?: string | undefined
+  /** Whether a new repository may be on a file system that it should outlive. */
+  readonly allowsSameDisk?: boolean | undefined
   /** Returns the password of an existing repository. */
   readonly readPassword?: (() => Password) | undefined
 }
@@ -62,7 +64,10 @@ export async function installBackups(
   // A restored home has no record. An installation writes BACKUP_ID only after it has opened the repository.
   const isInUse = (last?.repositoryId ?? (old.BACKUP_ID && repositoryIdOf(old))) === repositoryIdOf(variables)
   const changes: boolean[] = []
-  if (repository !== undefined || readPassword !== undefined)
+  const setsUp = repository !== undefined || readPassword !== undefined
+  if (setsUp && !isInUse && !options.allowsSameDisk)
+    requireOtherDisk(variables, [home, homePaths(home).database, layout.settings])
+  if (setsUp)
     changes.push(
       await setUpRepository(installer, variables, readPassword?.(), {
         isInUse,
@@ -105,9 +110,25 @@ function isProven(last: LastBackup | undefined): boolean {
 
 /** The local copy is on the database's disk, so that it can consist of hard links. */
 function copyDirectoryOf({ layout }: Installer, home: string): string {
-  const diskOf = (path: string): number => statsOf(path)?.dev ?? diskOf(dirname(path))
   const { database } = homePaths(home)
   return diskOf(layout.backupCopy) === diskOf(database) ? layout.backupCopy : `${database}.backup`
+}
+
+/** The file system that a path is on, or would be created on. */
+function diskOf(path: string): number {
+  return statsOf(path)?.dev ?? diskOf(dirname(path))
+}
+
+/** The mount point of an unmounted share is an ordinary directory, in which restic would create a repository. One that exists is
+ *  accepted wherever it is. @param originals what the backups must outlive. @throws ServiceError */
+function requireOtherDisk(variables: Variables, originals: readonly string[]): void {
+  const directory = directoryOf(variables)
+  if (directory === undefined || statsOf(join(directory, 'config')) !== undefined) return
+  const original = originals.find((path) => diskOf(path) === diskOf(directory))
+  if (original !== undefined)
+    throw new ServiceError(
+      `${directory}: a new repository there would be on the same file system as ${original}, and be lost with it; mount its share, choose another machine, or accept that risk with --allow-same-disk`,
+    )
 }
 
 /** @param backedUp the directories that a snapshot holds. @throws ServiceError */

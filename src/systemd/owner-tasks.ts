@@ -15,6 +15,7 @@ import {
 import { digestOfHome } from '../home/backup/digest.ts'
 import { readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
 import { keptRemedy, requireNoLostFiles, requireNoLostForks } from '../home/backup/lost-files.ts'
+import { markRehearsal } from '../home/backup/rehearsal.ts'
 import { requireSameNode, restore } from '../home/backup/restore.ts'
 import { beginRestore, endRestore } from '../home/backup/unfinished-restore.ts'
 import { accountsPathOf, loadConfig, loadSettings } from '../home/config.ts'
@@ -50,6 +51,7 @@ export const tasks = {
   readLastBackup,
   writeLastBackup,
   endRestore,
+  markRehearsal,
   requireSameNode,
   verifiedContents,
   digestOfHome,

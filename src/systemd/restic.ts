@@ -54,8 +54,14 @@ export function withoutPassword(text: string, address = text): string {
 }
 
 /** The repository's address, which may contain a password. */
-export function addressOf({ RESTIC_REPOSITORY: address, RESTIC_REPOSITORY_FILE: file }: Variables): string {
+function addressOf({ RESTIC_REPOSITORY: address, RESTIC_REPOSITORY_FILE: file }: Variables): string {
   return (address || ((file && ifThere(() => readFileSync(file, 'utf8'))) ?? '')).trim()
+}
+
+/** The repository's directory; undefined unless its address is a path on this machine. */
+export function directoryOf(variables: Variables): string | undefined {
+  const path = addressOf(variables).replace(/^local:/, '')
+  return path.startsWith('/') ? path : undefined
 }
 
 /** Stands for a repository's address in the record of backups, which the node's user can read. */
@@ -130,8 +136,8 @@ export class Repository {
     } catch (error) {
       if (error instanceof WrongPassword) throw error
       // restic 0.14 would add a second master key, with which it cannot read the existing data.
-      const directory = addressOf(this.#options.variables).replace(/^local:/, '')
-      const hasKeys = directory.startsWith('/') && namesIn(join(directory, 'keys')).length > 0
+      const directory = directoryOf(this.#options.variables)
+      const hasKeys = directory !== undefined && namesIn(join(directory, 'keys')).length > 0
       if (hasKeys && !namesIn(directory).includes('config'))
         throw new ServiceError(
           `${directory}: the repository has keys but no file "config"; restore that file, or choose another directory`,

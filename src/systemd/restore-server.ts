@@ -6,14 +6,13 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { text as textOfStream } from 'node:stream/consumers'
 import { nextOwnerOf, otherOwnerOf } from '../home/owner.ts'
 import { type RunTask, withOwnerOf } from './owner-tasks.ts'
-import { nodeVariablesIn } from '../home/owner-process.ts'
 import { type Restored, requireVacant } from '../home/backup/restore.ts'
 import { homePaths } from '../home/home-paths.ts'
 import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { Installer } from './installer.ts'
-import { isInside, layoutOf, serviceUser, units } from './layout.ts'
+import { isInside, layoutOf, serviceUser } from './layout.ts'
 import { namesIn, statsOf, textOf } from './optional-files.ts'
 import { chownCommand, createUser, inputsOf, shareFiles, userOf } from './ownership.ts'
 import { type Password, Repository } from './restic.ts'
@@ -21,7 +20,7 @@ import { indexedSourcesIn, type SettingFiles, sourcesIn } from './saved-settings
 import { downloadOutline, downloadPaths } from './snapshot-files.ts'
 import { describeSnapshot, type Snapshot, snapshotToRestore } from './snapshots.ts'
 import { inPrivateDirectory, outputOf, ServiceError, type System, type Variables } from './system.ts'
-import { servedHomeOf, settingsOfUnit, variablesOfNode } from './unit-settings.ts'
+import { servedHomeOf, serviceVariablesOf } from './unit-settings.ts'
 
 interface Options {
   readonly system: System
@@ -182,15 +181,14 @@ async function restoreDownload(
     note(
       `${layout.settings} stays as it is, because this server's service runs ${served}. The new home gets its own accounts file.`,
     )
+    await runTask('markRehearsal', home)
     await runTask('detachAccounts', directory, contents)
     return runTask('restore', { directory, home, accountsFile: 'accounts.yaml' })
   }
 
   // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
   restoreSettings(saved, options)
-  const env = nodeVariablesIn(
-    variablesOfNode(await settingsOfUnit(system, units.node), variablesIn(textOf(layout.nodeVariables))),
-  )
+  const env = await serviceVariablesOf(system)
   for (const name of peerVariables)
     if (env[name])
       note(

@@ -1,7 +1,7 @@
 // The job of the backup unit: a backup on the local disk, a snapshot of it that has been read back from the repository,
 // and the record of both. The home's owner makes the backup and the record. Root has the secrets, and runs restic.
 import { readdirSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { isBackup } from '../home/backup/contents.ts'
 import { nodeVariablesIn } from '../home/owner-process.ts'
 import { otherOwnerOf } from '../home/owner.ts'
@@ -19,7 +19,7 @@ import { units } from './layout.ts'
 import { isSymlink, namesIn, statsOf } from './optional-files.ts'
 import { type NodeHome, type RunTask, withOwnerOf } from './owner-tasks.ts'
 import { canExchange, chownCommand } from './ownership.ts'
-import { addressOf, Repository, repositoryIdOf } from './restic.ts'
+import { directoryOf, Repository, repositoryIdOf } from './restic.ts'
 import { readSettingFiles, type SettingFiles, stageSettings } from './saved-settings.ts'
 import { checkedParts, checkRepository, lastKeyFiles, verifySnapshot } from './snapshot-files.ts'
 import { listSnapshots, removeOldSnapshots, snapshotsOf, storeSnapshot } from './snapshots.ts'
@@ -112,7 +112,7 @@ async function backUp(
 
   const copy = await prepareCopy(run, env.BACKUP_DIR || run.directory)
   const contents = await runTask('copyHome', node, copy)
-  requireRoom(addressOf(env), home, copy)
+  requireRoom(directoryOf(env), home, copy)
   const repository = new Repository({ system, variables: env, note: print })
   const source = { id: env.BACKUP_ID || undefined, ...(await runTask('peerIdsOf', node)) }
   const earlier = snapshotsOf(source, await listSnapshots(repository))
@@ -233,10 +233,10 @@ function isRemovalWanted({ BACKUP_FORGET = 'on', ...others }: Variables): boolea
 /** Refuses a snapshot that would fill one of the node's disks. A local repository may be on such a disk, and restic
  *  does not check the free space. The snapshot's size is estimated from the database files that are newer than the
  *  repository's last snapshot. @throws StorageError */
-function requireRoom(repository: string, home: string, directory: string): void {
-  const path = repository.replace(/^local:/, '')
+function requireRoom(path: string | undefined, home: string, directory: string): void {
+  if (path === undefined) return
   const snapshots = join(path, 'snapshots')
-  if (!isAbsolute(path) || !exists(snapshots)) return
+  if (!exists(snapshots)) return
   const { database, signingRecord } = homePaths(home)
   const room = new Room(path, [home, database, dirname(signingRecord)])
   if (!room.isShared) return

@@ -1,9 +1,10 @@
 // What a unit gives its program, as systemd reports it. Backups hold /etc/diseq but no units, so a setting that only a
 // drop-in has would be lost with the server.
 import { join } from 'node:path'
+import { nodeVariablesIn } from '../home/owner-process.ts'
 import { firstFaultIn, variablesIn } from './environment-file.ts'
 import { layoutOf, units } from './layout.ts'
-import { textOf } from './optional-files.ts'
+import { statsOf, textOf } from './optional-files.ts'
 import type { System } from './system.ts'
 
 export interface UnitSettings {
@@ -82,6 +83,19 @@ export function variablesOfNode(
   )
 }
 
+/** The DISEQ_* variables that this server's service gives its node. */
+export async function serviceVariablesOf(system: System): Promise<Record<string, string>> {
+  const file = variablesIn(textOf(layoutOf(system.root).nodeVariables))
+  return nodeVariablesIn(variablesOfNode(await settingsOfUnit(system, units.node), file))
+}
+
+/** As `serviceVariablesOf`, but empty unless the service runs this home. */
+export async function serviceVariablesFor(system: System, home: string): Promise<Record<string, string>> {
+  const served = statsOf(layoutOf(system.root).nodeVariables) && (await servedHomeOf(system))
+  const [own, other] = [statsOf(home), served ? statsOf(served) : undefined]
+  return own && own.dev === other?.dev && own.ino === other.ino ? serviceVariablesOf(system) : {}
+}
+
 /** The home that this server's service runs or backs up. If a container runs the node, only the job's unit names it. */
 export async function servedHomeOf(system: System): Promise<string | undefined> {
   const layout = layoutOf(system.root)
@@ -92,10 +106,7 @@ export async function servedHomeOf(system: System): Promise<string | undefined> 
         .exec(textOf(layout.generated(unit)) ?? '')?.[1]
         ?.replaceAll('%%', '%') ?? [],
   )
-  const node = variablesOfNode(
-    await settingsOfUnit(system, units.node),
-    variablesIn(textOf(layout.nodeVariables)),
-  )
+  const node = await serviceVariablesOf(system)
   return node.DISEQ_HOME ?? (await settingsOfUnit(system, units.backup)).environment.DISEQ_HOME ?? generated
 }
 

@@ -48,7 +48,7 @@ export function addAccessCommand(program: Command, context: Context): void {
     ownerOption(),
   )
   edit('remove', removal, 'take peers off the allowlist')
-  command('confirm', 'admit the peers, tokens and anonymous rights of a restored backup')
+  command('confirm', 'admit the peers, tokens and anonymous rights of a restored backup or snapshot')
     .argument('[entries...]', 'peer ids and names of accounts (default: all)')
     .action((words: string[], options: Options) => confirm(words, options, context))
 }
@@ -71,5 +71,7 @@ async function confirm(words: readonly string[], options: Options, { terminal }:
 function entriesNamed(word: string, { restored }: AccessView): EntryView[] {
   const named = restored.filter(({ id }) => id === word.trim())
   if (named.length > 0) return named
-  throw new UsageError(`nothing was changed, because "diseq access" shows no entry ${word} from a backup`)
+  throw new UsageError(
+    `nothing was changed, because "diseq access" shows no entry ${word} from a backup or snapshot`,
+  )
 }

@@ -4,6 +4,7 @@ import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseTokenFile } from '../../client/core/token-file.ts'
 import { lastBackupPath } from '../../home/backup/last-backup.ts'
+import { isRehearsal, refuseRehearsal } from '../../home/backup/rehearsal.ts'
 import { refuseHalfRestored } from '../../home/backup/unfinished-restore.ts'
 import { isThere, plainValue, readTextFile } from '../../home/text.ts'
 import {
@@ -36,6 +37,7 @@ interface InstallOptions extends Options {
   readonly node: boolean
   readonly resticRepository?: string
   readonly resticPasswordFile?: string
+  readonly allowSameDisk?: true
   readonly prometheusToken?: string
 }
 
@@ -64,6 +66,10 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
       ),
     )
     .option('--restic-password-file <file>', 'the password of an existing repository (default: generate one)')
+    .option(
+      '--allow-same-disk',
+      "create the repository even on the node's own file system, where it is lost with that disk",
+    )
     .option(
       '--prometheus-token <file>',
       "let this server's Prometheus scrape the node with this monitoring token",
@@ -159,6 +165,7 @@ async function install(options: InstallOptions, context: Context, system: System
   const named = await homeOf(options, system)
   refuseBackup(named)
   refuseHalfRestored(named)
+  refuseRehearsal(named)
   requireHome(named, '; run "diseq init" or "diseq service restore" first')
   // The unit's sandbox and its mount dependencies need the real path.
   const home = realpathSync(named)
@@ -167,6 +174,7 @@ async function install(options: InstallOptions, context: Context, system: System
       home,
       hasNode: options.node,
       repository: resticRepository,
+      allowsSameDisk: options.allowSameDisk,
       readPassword: resticPasswordFile === undefined ? undefined : () => passwordIn(resticPasswordFile),
       readMonitorToken: prometheusToken === undefined ? undefined : () => tokenIn(prometheusToken),
     })
@@ -253,6 +261,10 @@ async function restoreFrom(options: RestoreOptions, context: Context, system: Sy
   const summary = `Restored ${home} from the backup of ${formatTime(time)}, up to block ${database?.height ?? 0}.`
   const result = { home, time, database, isRecovering: restored.isRecovering, revived }
   for (const line of json ? [JSON.stringify(result)] : [summary, ...lines]) terminal.print(line)
+  if (isRehearsal(home))
+    return terminal.note(
+      `This is a rehearsal, so the home cannot start. Verify it with "diseq check --home ${shellWord(home)}", and then delete it, because it has the node's keys.`,
+    )
   for (const line of notesOn(home, restored)) terminal.note(line)
   terminal.note(`Then start the node and its backups with: diseq service install --home ${shellWord(home)}`)
 }

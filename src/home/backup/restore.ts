@@ -14,7 +14,6 @@ import {
   statSync,
 } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
-import type { AccountsFile } from '../../accounts/index.ts'
 import { publicKeyOf } from '../../crypto/native/index.ts'
 import { Bookmark, eachName, lockRecord, PeerFile, removeTree } from '../../storage/index.ts'
 import {
@@ -29,12 +28,11 @@ import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
 import { quietly } from '../../util/quietly.ts'
 import { isFromEarlierRelease, listedPeersOf, markUpgraded } from '../access-checks.ts'
-import { readAccountsFile } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
 import { accountsPathOf, loadConfig, readConfigFile } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
 import { keepGuards } from '../guards.ts'
-import { heldAccessOf, heldAccessText, readHeldAccess } from '../held-access.ts'
+import { accountsToHold, holdAccess } from '../hold-access.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { retiredHomes } from '../key-rotation.ts'
@@ -125,7 +123,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
     if (contents.database !== undefined) await restoreBlockAges(restoring)
     if (!needsUpgrade) markUpgraded(home)
     if (contents.isHostPermissioned) replaceFileSync(homePaths(home).hostPermissioned, '')
-    if (!isUpdate) holdAccess(restoring)
+    if (!isUpdate) holdRestoredAccess(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) writeKeys(home, randomKeys())
@@ -238,7 +236,7 @@ async function recover(
 
 /** Records the tokens and peers that the restore is about to bring back. A file that the node has kept brings back nothing, but
  *  an accounts file that a service or a restored config.yaml names may have come from the same snapshot. */
-function holdAccess(restoring: Restoring): void {
+function holdRestoredAccess(restoring: Restoring): void {
   const { directory, home, contents, accountsFile, listedPeers = [] } = restoring
   const [from, to] = [homePaths(directory), homePaths(home)]
   const hasKeptConfig = exists(to.config)
@@ -247,16 +245,8 @@ function holdAccess(restoring: Restoring): void {
   const revivesConfig = 'config.yaml' in contents.files && !hasKeptConfig
   const config = revivesConfig ? readConfigFile(readTextFile(from.config), from.config) : {}
   const revivesAccounts = 'accounts.yaml' in contents.files && !quietly(hasKeptAccounts)
-  const accounts = revivesAccounts ? accountsIn(directory) : undefined
-  const held = heldAccessOf(accounts, [...listedPeersOf(config), ...listedPeers])
-  if (accounts === undefined && Object.keys(held).length === 0) return
-  replaceFileSync(to.heldAccess, heldAccessText({ ...readHeldAccess(to.heldAccess), ...held }))
-}
-
-/** The node refuses an ambiguous value when it starts, and names its line in the restored file. */
-function accountsIn(backup: string): AccountsFile {
-  const path = homePaths(backup).accounts
-  return readAccountsFile(readTextFile(path), path, { acceptsAmbiguous: true })
+  const files = revivesAccounts ? [accountsToHold(from.accounts)] : []
+  holdAccess(home, files, [...listedPeersOf(config), ...listedPeers])
 }
 
 /** @returns the files that were kept although the backup's differ. */
@@ -280,7 +270,7 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
   // `diseq accounts` does not see the service's variables, and must edit the file that the node will read.
   if (accountsFile) keepGuards(home, accountsFile, { isReplacing: true })
   if ('accounts.yaml' in contents.files) {
-    accountsIn(directory)
+    accountsToHold(homePaths(directory).accounts)
     const { path } = accountsTarget(restoring)
     if (path !== undefined) {
       const [isMissing, isInHome] = [!exists(path), path.startsWith(resolve(home) + sep)]
@@ -355,7 +345,9 @@ export function giveHome({ home, owner }: Pick<Restoring, 'home' | 'owner'>): vo
   )
   const own = [
     ...retired,
-    ...[...fileNames, 'keys/retired', 'keys', 'upgraded', 'held-access.json'].map((name) => join(home, name)),
+    ...[...fileNames, 'keys/retired', 'keys', 'upgraded', 'held-access.json', 'REHEARSAL'].map((name) =>
+      join(home, name),
+    ),
   ]
   const lockFiles = exists(lock) ? readdirSync(lock).map((name) => join(lock, name)) : []
   for (const path of [...own, signingRecord, ...lockFiles, lock, `${home}/.`]) {

@@ -42,7 +42,7 @@ export const remedies = {
   DiseqRequestJunk:
     'ask its operator why. Unless it was a mistake, deny the validator, and remove it or replace its keys. The alarm ends with the next change of validators or parameters',
   DiseqAccessUnconfirmed:
-    '`diseq access` marks these entries. Remove any that you have revoked. Then run `diseq access confirm` for those from a backup, and `diseq access allow ID --of OWNER` or `diseq accounts set NAME --of OWNER` for those without an owner',
+    '`diseq access` marks these entries. Remove any that you have revoked. Then run `diseq access confirm` for those from a backup or snapshot, and `diseq access allow ID --of OWNER` or `diseq accounts set NAME --of OWNER` for those without an owner',
   DiseqPeerOpen:
     "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist or its account",
   DiseqValidatorOpen:

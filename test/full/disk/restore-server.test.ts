@@ -26,7 +26,7 @@ import { variablesIn } from '../../../src/systemd/environment-file.ts'
 import { layoutOf, restoreServer, systemOf } from '../../../src/systemd/index.ts'
 import { Repository } from '../../../src/systemd/restic.ts'
 import { checkRepository } from '../../../src/systemd/snapshot-files.ts'
-import { succeeds } from '../../support/backups.ts'
+import { refuses, succeeds } from '../../support/backups.ts'
 import { unpackFiles } from '../../support/packed-files.ts'
 import { tempDir } from '../../support/scope.ts'
 
@@ -109,11 +109,14 @@ test('a restore names the peers that a variable admits', { skip }, async (t) => 
   assert.match(notes.join('\n'), new RegExp(`sets DISEQ_ALLOWLIST=${peer}`))
 })
 
-test("a trial restore leaves the settings of the server's own node alone", { skip }, async (t) => {
+test("a trial restore leaves the settings of the server's own node alone, and its home cannot start", {
+  skip,
+}, async (t) => {
   const { notes, restore } = aRepository(t)
   const { home: served } = await restore()
+  assert.equal(existsSync(homePaths(served).rehearsal), false)
   for (const unit of ['diseq.service', 'diseq-backup.service']) {
-    const { settings } = await restore({}, undefined, (home) =>
+    const { home: trial, settings } = await restore({}, undefined, (home) =>
       write(
         layoutOf(join(home, '../../..')).generated(unit),
         `[Service]\nEnvironment="DISEQ_HOME=${served}"\n`,
@@ -121,6 +124,8 @@ test("a trial restore leaves the settings of the server's own node alone", { ski
     )
     assert.equal(existsSync(settings), false, unit)
     assert.match(notes.splice(0).join('\n'), /stays as it is/)
+    await refuses(/restored as a rehearsal/, 'start', '--home', trial)
+    assert.match(await succeeds('check', '--home', trial), /OK/)
   }
 })
 

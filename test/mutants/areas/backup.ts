@@ -17,6 +17,16 @@ export default [
     killedBy: 'gives a new member the chain without another',
   },
   {
+    name: 'snapshot-revives-access',
+    patch: { file: 'cli/commands/signing.ts', from: 'record.gap !== undefined && ', to: '' },
+    killedBy: 'holds and lists tokens and peers',
+  },
+  {
+    name: 'repository-on-unmounted-share',
+    patch: { file: 'systemd/install-backup.ts', from: '!options.allowsSameDisk', to: 'false' },
+    killedBy: 'own file system only if a flag accepts that',
+  },
+  {
     name: 'restore-skips-recovery',
     patch: {
       file: 'home/backup/restore.ts',

@@ -92,6 +92,13 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'a signer takes the keys, and a second node stands by': ({ manual }) => manual.follow('docs/run/signer.md'),
 
+  'the second node is rolled back to a snapshot': async ({ manual, clients }) => {
+    const machine = manual.machine('spare')
+    await machine.interrupt('SIGKILL')
+    await clients.forgive(machine)
+    await manual.follow(recovery, 'A snapshot with a remote signer', { words: { dan: 'spare' } })
+  },
+
   'the second node takes over': ({ manual }) => manual.machine('anna').interrupt('SIGKILL'),
 
   'the first node comes back, and no accepted message is lost': async ({ manual, clients }) => {

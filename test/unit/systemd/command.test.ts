@@ -27,7 +27,7 @@ import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts
 import { layoutOf, type System } from '../../../src/systemd/index.ts'
 import { chownCommand } from '../../../src/systemd/ownership.ts'
 import { repositoryIdOf } from '../../../src/systemd/restic.ts'
-import { hashesIn } from '../../support/backups.ts'
+import { distantDir, hashesIn } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
 function aServer(t: TestContext) {
@@ -318,6 +318,50 @@ test('a repository that has had backups is never created again', async (t) => {
     /Created a new, empty repository/,
   )
   assert.equal(created(), 2)
+})
+
+test("a repository is created on the node's own file system only if a flag accepts that", async (t) => {
+  const { root, home, state, service, layout } = aServer(t)
+  const install = (...flags: string[]) =>
+    service('install', '--home', home, '--restic-repository', state.repository ?? '', ...flags)
+  const created = () => state.commands.filter((line) => line.startsWith('restic init')).length
+  mkdirSync(join(root, 'mnt/nas'), { recursive: true })
+  state.repository = join(root, 'mnt/nas/diseq')
+  state.hasRepository = false
+  for (const flags of [[], ['--dry-run']])
+    await assert.rejects(install(...flags), /same file system as .*mount its share.*--allow-same-disk/)
+  assert.deepEqual(
+    [created(), existsSync(layout.backupVariables), existsSync(layout.password)],
+    [0, false, false],
+  )
+  await install('--allow-same-disk')
+  assert.equal(created(), 1)
+
+  state.repository = join(root, 'existing')
+  state.hasRepository = true
+  mkdirSync(state.repository)
+  writeFileSync(join(state.repository, 'config'), '')
+  assert.match(await install(), /^Installed/m)
+})
+
+test('a new repository may be on any file system but those of the home, its database and the settings', async (t) => {
+  const { root, home, state, service } = aServer(t)
+  const disk = distantDir(t)
+  if (statSync(disk).dev === statSync(root).dev) return t.skip('the machine has only one file system')
+  const install = (path: string, at = home) => {
+    state.repository = path
+    return service('install', '--home', at, '--restic-repository', path, '--dry-run')
+  }
+  assert.match(await install(join(disk, 'repository')), /open or create the repository/)
+  mkdirSync(join(disk, 'data/database'), { recursive: true })
+  symlinkSync(join(disk, 'data/database'), join(home, 'database'))
+  await assert.rejects(install(join(disk, 'repository')), /same file system as \S+data\/database/)
+
+  // The mount point of a share is usually on the system's disk, even if the home is not.
+  chmodSync(disk, 0o755)
+  const { nodes } = makeTestnet(join(disk, 'net'), { ...defaultTestnetOptions, validators: 1 }, Date.now())
+  chmodSync(join(disk, 'net'), 0o755)
+  await assert.rejects(install(join(root, 'mnt/nas'), nodes[0]?.home), /same file system as \S+etc\/diseq/)
 })
 
 test('diseq.env is checked whatever unit exists', async (t) => {

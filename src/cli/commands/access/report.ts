@@ -36,7 +36,10 @@ export function accessReport(view: AccessView): string {
     view.anonymousPeers.reads.length > 0
       ? []
       : view.unowned.map(({ kind, id }) => [`${kind} ${id}`, 'no owner'])
-  const restored = view.restored.map(({ kind, id }) => [`${kind} ${id}`, 'restored from a backup'])
+  const restored = view.restored.map(({ kind, id }) => [
+    `${kind} ${id}`,
+    'restored from a backup or snapshot',
+  ])
   const columns = ['reads', 'writes', 'why', 'last seen', 'from']
   const tables: Row[][] = [
     [['peer', ...columns, 'id'], ...peers, ['(any other)', ...rightsOf(view.anonymousPeers)]],

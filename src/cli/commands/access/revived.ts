@@ -1,6 +1,10 @@
-// What `diseq restore` says about the peers and tokens of a backup. Any of them may have been revoked since.
+// What `diseq restore` and `diseq signing resume` say about the peers and tokens of an old copy. Any of them may have been
+// revoked since.
+import { heldCredentials } from '../../../home/held-access.ts'
+import { homePaths } from '../../../home/home-paths.ts'
 import { isSignerHome } from '../../../home/keys.ts'
 import type { AccessView } from '../../../node/api/access-view.ts'
+import { quietly } from '../../../util/quietly.ts'
 import { formatText, shellWord, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
 import { isAnonymous } from '../accounts/entry-edits.ts'
@@ -13,18 +17,25 @@ interface Revived {
 }
 
 const listReasons: readonly string[] = ['allowlist', 'persistentPeers', 'privatePeerIds', 'account']
+const heldNotice =
+  'The node refuses the restored peers, tokens and anonymous rights until you run "diseq access confirm". Validators can connect meanwhile, but sentries stay out until then.'
 
-/** Never throws, because the restore is complete. */
+/** Never throws, because the home is complete. */
 export async function revivedAccess(home: string): Promise<Revived> {
   // A signer admits neither peers nor tokens.
   if (isSignerHome(home)) return { revived: { peers: [], accounts: [] }, lines: [] }
+  // The service's variables can admit entries that the home's files do not show.
+  const notices = quietly(() => heldCredentials(homePaths(home).heldAccess).size) === 0 ? [] : [heldNotice]
   let view: AccessView
   try {
     view = await storedView(home)
   } catch (error) {
     return {
       revived: null,
-      lines: [formatText(`Cannot list the peers and tokens that it admits: ${(error as Error).message}`)],
+      lines: [
+        formatText(`Cannot list the peers and tokens that it admits: ${(error as Error).message}`),
+        ...notices,
+      ],
     }
   }
   const isLapsed = ({ owner }: Pick<AccessView['peers'][number], 'owner'>) => owner?.state === 'left'
@@ -49,14 +60,9 @@ export async function revivedAccess(home: string): Promise<Revived> {
     ...view.restored.flatMap(({ id }) => (isAnonymous(id) ? [[`  ${id}`, 'without an account']] : [])),
   ]
   const lines = [
-    'Besides the validators, its settings admit these, even if you have revoked them since the backup:',
+    'Besides the validators, its settings admit these, even if you have revoked them since this copy was made:',
     table(rows.map((row) => row.map(formatText))),
     `Correct them with "diseq access" and "diseq accounts" (--home ${shellWord(home)}). An entry of a validator that has left needs nothing.`,
-    ...(view.restored.length === 0
-      ? []
-      : [
-          'The node refuses the restored peers, tokens and anonymous rights until you then run "diseq access confirm".',
-        ]),
   ]
-  return { revived: { peers, accounts }, lines: rows.length === 0 ? [] : lines }
+  return { revived: { peers, accounts }, lines: [...(rows.length === 0 ? [] : lines), ...notices] }
 }

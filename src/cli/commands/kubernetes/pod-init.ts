@@ -9,12 +9,13 @@ import { isClosedChain } from '../../../home/closed.ts'
 import { loadConfig } from '../../../home/config.ts'
 import { readGenesisFile } from '../../../home/genesis.ts'
 import { keepGuards } from '../../../home/guards.ts'
+import { holdOwnAccess } from '../../../home/hold-access.ts'
 import { exposedKeyFiles } from '../../../home/privacy.ts'
 import { HomeError, homePaths, makeHome } from '../../../home/home.ts'
 import { hasKeys, peerIdOfHome, publicKeysOf, randomKeys, readKeys, writeKeys } from '../../../home/keys.ts'
 import { quietly } from '../../../util/quietly.ts'
 import { readSentFile } from '../../../home/sent-json.ts'
-import { startRecovery, withSigningRecord } from '../../../home/signing-file.ts'
+import { type OpenedRecord, startRecovery, withSigningRecord } from '../../../home/signing-file.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { validatorRecordOf } from '../../../home/validator-record.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
@@ -217,7 +218,12 @@ class PodSetUp {
   async #startRecovery(): Promise<string | undefined> {
     try {
       const { home } = this.#pod
-      await withSigningRecord(home, (opened) => startRecovery(home, opened), { replacesDamaged: true })
+      const recover = (opened: OpenedRecord) => {
+        // `diseq restore` has opened the recovery and held access. Files that were copied by hand have had neither.
+        if (opened.record.gap === undefined) holdOwnAccess(home, [])
+        return startRecovery(home, opened)
+      }
+      await withSigningRecord(home, recover, { replacesDamaged: true })
       return undefined
     } catch (error) {
       if (errorCode(error) !== 'home-locked') throw error
