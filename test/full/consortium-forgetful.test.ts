@@ -5,9 +5,7 @@ import { test } from 'node:test'
 import { Consortium, lacksRestic } from '../support/consortium/consortium.ts'
 import { dismiss, indexOf, shutOut } from '../support/consortium/events.ts'
 import { cast, forgetting } from '../support/consortium/forgetting.ts'
-import type { Server } from '../support/consortium/server.ts'
 import { lacksHosts } from '../support/manual/hosts.ts'
-import { waitFor } from '../support/wait.ts'
 
 test('a company forgets a step of a change of members', {
   skip: lacksHosts() || lacksRestic(),
@@ -15,12 +13,6 @@ test('a company forgets a step of a change of members', {
   const consortium = await Consortium.open(t)
   const shows = (company: string, ...lines: string[]) =>
     consortium.server(company).type('diseq status', ...lines)
-  // The wait is far shorter than a former validator's ten minutes.
-  const untilRefused = (seed: string, at: Server) =>
-    waitFor(
-      `${at.machine.name} refuses the key`,
-      async () => (await consortium.dial(seed, [at]))[0]?.peer === 'refused',
-    )
   consortium.skipBackups('anna', 'cleo', 'dan', 'dora')
   await consortium.chapter(t, 'the launch', () => consortium.launch())
 
@@ -45,7 +37,7 @@ test('a company forgets a step of a change of members', {
     await consortium.take(steps.splice(0, 1))
     await shows('anna', 'DiseqValidatorDenied: …')
     await consortium.take(steps)
-    await untilRefused(nodeSeed, consortium.server('cleo'))
+    await consortium.untilRefused(nodeSeed, consortium.server('cleo'))
     consortium.outside.nodeSeeds.push(nodeSeed)
     consortium.outside.peerIds.push(peerId)
   })
@@ -83,7 +75,7 @@ test('a company forgets a step of a change of members', {
     await shows('ben', 'DiseqValidatorDenied: …', 'Action: check that every node denies it…')
     await shows('ben', 'request remove dan; awaits "diseq validators sign …" (signed by …)')
     await consortium.take(written.slice(-1).map((step) => ({ ...step, who: ['ben'] })))
-    await untilRefused(dansKey, consortium.server('cleo'))
+    await consortium.untilRefused(dansKey, consortium.server('cleo'))
   })
 
   await consortium.chapter(t, 'a lost server: Ben does not repeat the denial', async () => {
@@ -93,7 +85,7 @@ test('a company forgets a step of a change of members', {
     // The backup lacks the denial, although Dan owns an entry of its allowlist.
     assert.doesNotMatch(ben.read('var/lib/diseq/config.yaml'), new RegExp(`- ${dansId}`))
     for (const server of expelled) {
-      await untilRefused(server.nodeSeed, ben)
+      await consortium.untilRefused(server.nodeSeed, ben)
       await shutOut(consortium, server)
     }
   })

@@ -1,5 +1,6 @@
 // A consortium's first year. Its companies follow 'docs/run/launch.md' and 'docs/run/consortium.md' as written, on hosts that
-// find each other by name, under load and across eras. The soak run has every event, in an order that the seed draws.
+// find each other by name, under load and across eras. Cleo launches with the last release, and upgrades during the year.
+// After each event, revoked tokens are refused, and every node's new message is final. The soak run has every event, in an order that the seed draws.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,10 +14,12 @@ import {
   launchPage,
 } from '../support/consortium/consortium.ts'
 import { events } from '../support/consortium/events.ts'
+import { cast } from '../support/consortium/forgetting.ts'
 import { followGuide, prepareGuides } from '../support/consortium/guides.ts'
 import { isLong } from '../support/extent.ts'
 import { lacksHosts } from '../support/manual/hosts.ts'
 import { root, type Step, stepsOf } from '../support/manual/steps.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
 import { lacksPythonClient } from '../support/python.ts'
 import { testSeed } from '../support/seed.ts'
 
@@ -24,9 +27,11 @@ type EventName = keyof typeof events
 
 /** Each with the companies that play Anna, Ben and Dan. */
 const shortYear: Partial<Record<EventName, string[]>> = {
+  'a customer gets a follower': ['anna', 'ben', 'dan'],
   'a company is added': ['anna', 'ben', 'dan'],
   'a company is expelled, and keeps its node running': ['anna', 'ben', 'dan'],
-  'a token leaks': ['anna', 'ben', 'cleo'],
+  'a company upgrades': ['cleo', 'ben', 'anna'],
+  'a token is revoked, and the server is rolled back to a snapshot from before': ['anna', 'ben', 'cleo'],
   'an auditor reads': ['ben', 'anna', 'cleo'],
   'a disk fills up': ['anna', 'ben', 'cleo'],
   'a key is rotated': ['dora', 'cleo', 'ben'],
@@ -99,15 +104,22 @@ test('a change of members takes one command at each other company, and no file b
 })
 
 test('a consortium gets through its first year, and nobody else gets in', {
-  skip: lacksHosts() || lacksRestic() || lacksPythonClient(),
+  skip:
+    lacksHosts() ||
+    lacksRestic() ||
+    lacksPythonClient() ||
+    (isCommitMissing(lastRelease) && 'the history lacks the last release'),
 }, async (t) => {
   const consortium = await Consortium.open(t)
   const chapter = (title: string, act: () => Promise<void>) => consortium.chapter(t, title, act)
 
-  // The gate makes one backup, which is outdated when Cleo needs it.
+  // The gate makes one backup, with the last release. When Cleo needs it, it is outdated, and has a token that she has revoked.
   if (!isLong) consortium.skipBackups('anna', 'ben', 'dan', 'dora')
   await chapter('four companies launch a network', async () => {
-    await consortium.launch()
+    const [installing = assert.fail(), ...steps] = stepsOf(launchPage)
+    await consortium.take([installing])
+    consortium.manual.machine('cleo').installRelease(unpackRelease(lastRelease))
+    await consortium.launch(steps)
     assert.equal((await consortium.server('ben').send('forged', { namespace: 'anna/orders' })).status, 403)
   })
   if (!isLong) consortium.skipBackups('cleo')
@@ -117,6 +129,10 @@ test('a consortium gets through its first year, and nobody else gets in', {
     const [anna = '', ben = '', dan = ''] = (!isLong && shortYear[name]) || random.shuffle(consortium.members)
     await chapter(`${name} (${anna}, ${ben}, ${dan})`, () => events[name](consortium, { anna, ben, dan }))
   }
+  if (consortium.servers.get('cleo')?.machine.hasEarlierRelease)
+    await chapter('Cleo upgrades last', () =>
+      events['a company upgrades'](consortium, { ...cast, anna: 'cleo' }),
+    )
   consortium.load.stop()
   t.diagnostic(consortium.load.summary)
   for (const { machine } of consortium.outside.nodes) await machine.close()

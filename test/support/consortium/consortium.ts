@@ -20,12 +20,13 @@ export const eventsPage = 'docs/run/consortium.md'
 export const founders = ['anna', 'ben', 'cleo', 'dan']
 export const preload = new URL('short-days.mjs', import.meta.url)
 export const lacksRestic = () => spawnSync('restic', ['version']).status !== 0 && 'restic is not installed'
+const followers = ['second', 'acme']
 const spares = ['spare1', 'spare2', 'spare3']
 
 export class Consortium {
   readonly manual: Manual
   readonly load = new Load()
-  /** By company, and `second` for the second node. */
+  /** By company, `second` for the second node, and `acme` for the customer's follower. */
   readonly servers = new Map<string, Server>()
   /** What outsiders and former members have. */
   readonly outside = {
@@ -43,7 +44,7 @@ export class Consortium {
   readonly #spares = [...spares]
 
   static async open(test: TestScope, patches = preload): Promise<Consortium> {
-    const people = [...founders, 'dora', 'second', 'thief', ...spares]
+    const people = [...founders, 'dora', ...followers, 'thief', ...spares]
     const hosts = await Hosts.open(test, [...people, 'outsider'])
     return new Consortium(test, hosts, await Manual.open(test, { people, hosts, preload: patches }))
   }
@@ -58,16 +59,16 @@ export class Consortium {
   }
 
   get members(): string[] {
-    return [...this.servers.keys()].filter((name) => name !== 'second')
+    return [...this.servers.keys()].filter((name) => !followers.includes(name))
   }
 
   server(name: string): Server {
     return this.servers.get(name) ?? assert.fail(`${name} has no server`)
   }
 
-  /** The first server that has the whole chain. */
+  /** The first company's server that has the whole chain. */
   async archive(): Promise<Server> {
-    for (const server of this.servers.values())
+    for (const server of this.members.map((name) => this.server(name)))
       if (((await server.status()).history ?? 'all') === 'all') return server
     assert.fail('every node prunes')
   }
@@ -162,11 +163,15 @@ export class Consortium {
     for (const [name, server] of this.servers) {
       await waitFor(`${name} is ready, and warns of nothing`, async () => {
         const { isReady, signing, warnings = [] } = await server.status()
-        if (isReady && signing?.code === (name === 'second' ? 'follows' : 'signing') && warnings.length === 0)
+        if (
+          isReady &&
+          signing?.code === (followers.includes(name) ? 'follows' : 'signing') &&
+          warnings.length === 0
+        )
           return true
         throw new Error(JSON.stringify({ isReady, signing, warnings }))
       })
-      await assertMonitored(server)
+      if (name !== 'acme') await assertMonitored(server)
     }
     assert.deepEqual(await outsideHeights(), before, 'a former member still gets blocks')
   }
@@ -181,6 +186,14 @@ export class Consortium {
       await waitFor('the outsider has tried every node', () => program.out.endsWith('\n'))
       return JSON.parse(program.out)
     })
+  }
+
+  /** The wait is far shorter than a former validator's ten minutes. */
+  async untilRefused(seed: string, at: Server): Promise<void> {
+    await waitFor(
+      `${at.machine.name} refuses the key`,
+      async () => (await this.dial(seed, [at]))[0]?.peer === 'refused',
+    )
   }
 
   /** Why the outsider's last attempts have failed. */

@@ -21,6 +21,9 @@ export const events = {
     const expelled = await dismiss(consortium, cast.dan)
     const steps = consortium.stepsOf('Expel a company', cast)
     await consortium.take(steps.slice(0, 1))
+    // A customer takes no part, so its follower learns the denial from the validators.
+    const customer = consortium.servers.get('acme')
+    if (customer !== undefined) await consortium.untilRefused(expelled[0]?.nodeSeed ?? '', customer)
     for (const server of expelled) await consortium.load.trespass(server)
     await consortium.take(steps.slice(1))
     for (const server of expelled) await shutOut(consortium, server)
@@ -74,6 +77,39 @@ export const events = {
     await consortium.take(consortium.stepsOf('A lost server', { dan }).slice(-1))
   },
 
+  async 'a token is revoked, and the server is rolled back to a snapshot from before'(consortium, cast) {
+    const server = consortium.server(cast.dan)
+    const files = 'var etc app.token'
+    // Earlier releases hold nothing.
+    if (server.machine.hasEarlierRelease)
+      await events['a company upgrades'](consortium, { ...cast, anna: cast.dan })
+    await server.type(`systemctl stop diseq\nmkdir snapshot; cp -a ${files} snapshot\nsystemctl start diseq`)
+    const revoked = server.token
+    await events['a token leaks'](consortium, { ...cast, anna: cast.dan })
+    await consortium.assertWell()
+
+    await server.machine.interrupt('SIGKILL')
+    await consortium.load.forgive(server)
+    await server.type(`rm -r ${files}; mv snapshot/* .; rmdir snapshot`)
+    const [resuming, ...confirming] = consortium.stepsOf('A rolled-back server', cast)
+    // A held token gets 503, where `consortium.take` expects 401.
+    await consortium.manual.take(resuming ?? assert.fail())
+    await server.type('diseq status', `DiseqAccessUnconfirmed: …account ${cast.dan}…`)
+    await waitFor('the revoked token is held', async () => {
+      const replies = [
+        await server.call('/v1/blocks/latest', revoked),
+        await server.send('', { token: revoked }),
+      ]
+      assert.deepEqual(
+        replies.map(({ status }) => status),
+        [503, 503],
+      )
+      return replies.every(({ body }) => body.includes('has yet to confirm this token'))
+    })
+    await repeatRevocation(consortium, cast.dan)
+    await consortium.take(confirming)
+  },
+
   async 'two servers are lost'(consortium, { ben: cleo, dan }) {
     await Promise.all([cleo, dan].map((name) => consortium.loseServer(name)))
     await Promise.all([cleo, dan].map((name) => restore(consortium, name)))
@@ -99,6 +135,12 @@ export const events = {
     await consortium.addServer('second')
     await consortium.take(consortium.stepsOf('A second node for an application', cast))
     consortium.secondOwner = cast.anna
+  },
+
+  async 'a customer gets a follower'(consortium, cast) {
+    await consortium.addServer('acme')
+    await consortium.take(consortium.stepsOf('A customer with a follower', cast))
+    assert.equal((await consortium.server('acme').send('forged', { namespace: 'anna/orders' })).status, 403)
   },
 
   async 'an auditor reads'(consortium, cast) {
@@ -167,7 +209,7 @@ async function rotationSteps(consortium: Consortium, heading: string, cast: Cast
   )
 }
 
-/** Up to the check. Before the start, the operator repeats the denials that the backup lacks. */
+/** Up to the check. Before the start, the operator repeats the denials and the revocation that the backup lacks. */
 async function restore(consortium: Consortium, dan: string): Promise<void> {
   const server = consortium.server(dan)
   const steps = consortium.stepsOf('A lost server', { dan }).slice(0, -1)
@@ -175,7 +217,14 @@ async function restore(consortium: Consortium, dan: string): Promise<void> {
   const { denylist = [] } = parse(server.read('var/lib/diseq/config.yaml'))
   const missing = consortium.outside.peerIds.filter((id) => !denylist.join().includes(id))
   if (missing.length > 0) await server.type(`diseq access deny ${missing.join(' ')} --home /var/lib/diseq`)
+  await repeatRevocation(consortium, dan)
   await consortium.take(steps)
+}
+
+/** If an old copy has brought a revoked token back. */
+async function repeatRevocation(consortium: Consortium, anna: string): Promise<void> {
+  if (consortium.outside.tokens.includes(consortium.server(anna).token))
+    await consortium.take(consortium.stepsOf('A leaked token', { anna }).slice(0, -1))
 }
 
 async function untilAllAttest(consortium: Consortium): Promise<void> {

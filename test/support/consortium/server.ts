@@ -55,7 +55,12 @@ export class Server {
     return JSON.parse(body)
   }
 
-  send(data: string, { token = this.token, namespace = 'shared/load' } = {}) {
+  /** A customer may write only to its own namespaces. */
+  get #namespace(): string {
+    return this.machine.name === 'acme' ? 'acme/load' : 'shared/load'
+  }
+
+  send(data: string, { token = this.token, namespace = this.#namespace } = {}) {
     return this.call('/v1/messages', token, JSON.stringify({ namespace, data: btoa(data) }))
   }
 

@@ -100,6 +100,10 @@ export class Machine {
     symlinkSync(folder, join(this.folder, '.release', 'diseq'))
   }
 
+  get hasEarlierRelease(): boolean {
+    return existsSync(join(this.folder, '.release'))
+  }
+
   /** Address that the running node printed for its peers. */
   get peerAddress(): string | undefined {
     return /peers at (\/\S+\/p2p\/\w+)/.exec(this.printed)?.[1]
