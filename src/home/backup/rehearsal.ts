@@ -4,6 +4,7 @@ import { replaceFileSync } from '../../storage/whole-file.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { isThere } from '../text.ts'
+import { unlessForbidden } from './unfinished-restore.ts'
 
 /** Durable when it returns. Call it before the home gets its keys. */
 export function markRehearsal(home: string): void {
@@ -11,7 +12,7 @@ export function markRehearsal(home: string): void {
 }
 
 export function isRehearsal(home: string): boolean {
-  return isThere(homePaths(home).rehearsal)
+  return unlessForbidden(() => isThere(homePaths(home).rehearsal))
 }
 
 /** @throws HomeError */

@@ -9,11 +9,15 @@ import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 
-/** False for a home that this user may not enter, from which a command may only want its node's address. */
 export function isHalfRestored(home: string): boolean {
   const { restoring, database } = homePaths(home)
+  return unlessForbidden(() => exists(restoring) && !exists(join(database, 'CURRENT')))
+}
+
+/** False for a home that this user may not enter, from which a command may only want its node's address. */
+export function unlessForbidden(isMarked: () => boolean): boolean {
   try {
-    return exists(restoring) && !exists(join(database, 'CURRENT'))
+    return isMarked()
   } catch (error) {
     if (isIoError(error)) throw error
     return false

@@ -18,7 +18,7 @@ interface Revived {
 
 const listReasons: readonly string[] = ['allowlist', 'persistentPeers', 'privatePeerIds', 'account']
 const heldNotice =
-  'The node refuses the restored peers, tokens and anonymous rights until you run "diseq access confirm". Validators can connect meanwhile, but sentries stay out until then.'
+  'The node refuses the restored peers, tokens and anonymous rights until you then run "diseq access confirm". Validators can connect meanwhile, but sentries stay out until then.'
 
 /** Never throws, because the home is complete. */
 export async function revivedAccess(home: string): Promise<Revived> {
