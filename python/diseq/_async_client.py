@@ -159,7 +159,7 @@ class AsyncClient:
     async def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
         """The position of a message or id, once it is final. With `trust`, it is proven.
 
-        Raises WaitTimeoutError, or NotSequencedError if it can no longer become final.
+        Raises WaitTimeoutError, or OutcomeUnknownError if it has expired or the nodes refuse it.
         """
         return (await self.wait_many([message], timeout=timeout))[0]
 

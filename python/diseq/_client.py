@@ -128,7 +128,7 @@ class Client:
     def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
         """The position of a message or id, once it is final. With `trust`, it is proven.
 
-        Raises WaitTimeoutError, or NotSequencedError if it can no longer become final.
+        Raises WaitTimeoutError, or OutcomeUnknownError if it has expired or the nodes refuse it.
         """
         return self.wait_many([message], timeout=timeout)[0]
 

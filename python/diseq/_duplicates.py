@@ -52,6 +52,10 @@ class Duplicates:
             return 0
         return entry.earlier.get(message.id, math.inf if is_listed and entry.copies == 1 else entry.since)
 
+    def has_retry(self, messages: Iterable[Message]) -> bool:
+        """Whether a failed call may have stored one of these messages, which are not queued yet."""
+        return bool(self._failed) and any(each.id in self._failed for each in messages)
+
     def note_unanswered(self, entry: QueueEntry) -> None:
         """Its call has failed."""
         if entry.copies:

@@ -21,9 +21,9 @@ class Error(Exception):
     may_become_final = False
     """Whether a node may have stored some of `unsent`; after a wait, whether any of its messages may become final."""
     index: int | None = None
-    """Which of the call's messages a node refused or reported as not sequenced, counted from 0, if it named one."""
+    """Which of the call's messages has caused the error, counted from 0, if that is known."""
     ids: Sequence[str] = ()
-    """After `close`: the acknowledged messages that are not known to be final."""
+    """After `close`, and for OutcomeUnknownError: the sent messages that are not known to be final."""
     # The same as `index`, counted from the start of the request, which other calls may share.
     _index_in_request: int | None = None
     # A retry at the same node cannot help.
@@ -90,8 +90,11 @@ class VerificationError(Error):
     """A proof or cursor is invalid, or the nodes belong to another network."""
 
 
-class NotSequencedError(Error):
-    """A message can no longer become final. `code` is `expired` or `refused`."""
+class OutcomeUnknownError(UnavailableError):
+    """The messages of `ids` may be final, but the client can neither deliver them nor prove that.
+
+    `code` says why, such as `expired` or `pruned`. It is `stopped` for a later call, which must not overtake them.
+    """
 
 
 class WaitTimeoutError(Error, TimeoutError):
@@ -128,14 +131,32 @@ def busy(node: str, why: str, code: str) -> Error:
     return error
 
 
-def not_sequenced(node: str, state: Mapping[str, Any]) -> Error:
+def rejection(node: str, state: Mapping[str, Any]) -> Error:
+    """The node says that a message cannot become final. That proves nothing."""
     why = printable(f'{state["state"]}: {state["reason"]}' if 'reason' in state else state['state'])
-    return NotSequencedError(f'{node} says that it is {why}', code=state['state'], node=node)
+    return RefusedError(f'{node} reports the message as {why}', code=state['state'], node=node)
 
 
-def unconfirmed(verdict: Error) -> Error:
-    """For a verdict that rests on one node's word. The message may still become final."""
-    return UnavailableError(f'{verdict}, which nothing confirms', code='unconfirmed', node=verdict.node)
+def expiry(node: str) -> Error:
+    return RefusedError(f'the expiry has passed at {node}', code='expired', node=node)
+
+
+def outcome_unknown(cause: Error, ids: Sequence[str]) -> Error:
+    """For a call that sends or awaits the messages."""
+    remedy = 'a message may be final all the same, so do not sign it again unless check_delivery says never'
+    sentence = f'the outcome is unknown ({cause}); {remedy}'
+    error = OutcomeUnknownError(sentence, code=cause.code, node=cause.node, status=cause.status)
+    error.ids, error.may_become_final = ids, True
+    return error
+
+
+def namespace_stopped(cause: Error, ids: Sequence[str]) -> Error:
+    """For a later call, which must not overtake the messages."""
+    why = f'the outcome of {len(ids)} of its earlier messages is unknown ({cause})'
+    sentence = f'the namespace is stopped, because {why}; find out whether they are final, then close the client'
+    error = OutcomeUnknownError(sentence, code='stopped', node=cause.node)
+    error.ids, error.__cause__ = ids, cause
+    return error
 
 
 def duplicate(duplicates: Sequence[int], stored: Sequence[int], ids: Sequence[str], node: str | None = None) -> Error:
@@ -194,7 +215,7 @@ def waiting() -> Iterator[None]:
     try:
         yield
     except BaseException as error:
-        if not isinstance(error, NotSequencedError | DuplicateError):
+        if not isinstance(error, DuplicateError):
             vars(error)['may_become_final'] = True
         # From a wait, the code `timeout` means that a node did respond.
         if isinstance(error, DeadlineError):

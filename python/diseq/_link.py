@@ -42,8 +42,10 @@ class Link:
     """The node knew that it had the latest blocks. Any other may take a repeat for a new message."""
     has_old_anchor = False
     """The node was not at the tip, and may have caught up since its handshake."""
-    is_doubted = False
-    """The node has failed a call by its own word, so the client leaves it once it holds nothing."""
+    has_unproven_rejection = False
+    """With a genesis file: set after an unproven rejection, so that the next call goes to another node."""
+    has_pruned = False
+    """The node says that it lacks the first blocks."""
 
     def __init__(self, node: Node, identity: str | None, tip_height: int) -> None:
         self.node, self.identity, self.tip_height = node, identity, tip_height
@@ -84,6 +86,7 @@ class Anchor:
         height, block_id = _tip_of(node, status)
         link = Link(node, identity_of(response), height)
         link.is_at_tip = status.get('isAtTip', status.get('isReady')) is not False
+        link.has_pruned = status.get('firstHeight', 1) != 1
         if height >= self.height > 0 and self._id is not None and (height, block_id) != (self.height, self._id):
             await self._require_anchor(link)
         if self.verifier and height > self.height:

@@ -1,4 +1,4 @@
-"""Asks nodes for the states of messages. With a genesis file, a caller gets `final` only with a proof."""
+"""Asks a node for the states of messages. With a genesis file, a caller gets `final` only with a proof."""
 
 import asyncio
 import math
@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._errors import RefusedError, UnavailableError, VerificationError, checking
-from ._failover import POLL_SECONDS, Failover, is_invalid
+from ._errors import RefusedError, VerificationError, checking
+from ._failover import Failover, is_invalid
 from ._link import Anchor, Link
 from ._messages import MAX_REQUEST_MESSAGES, Position
 from ._node import Node, Request, identity_of
@@ -25,10 +25,6 @@ States = dict[str, dict[str, Any]]
 # `unproven` is the client's own state, for a final message whose proof did not fit the response.
 OPEN_STATES = ('unknown', 'pending', 'unproven')
 
-# How long the nodes have to respond when all are asked.
-_SURVEY_SECONDS = 3
-# How often a node that is just short of a block is asked again.
-_CATCH_UP_POLLS = 2
 # A node of release 0.9.0 proves one message per request: this many in one lookup, and this many at a time.
 _MAX_SINGLE_PROOFS, _CONCURRENT_PROOFS = 100, 16
 _LACKS_ROUTE_SECONDS = 60
@@ -46,56 +42,6 @@ class Lookups:
     async def at_node(self, node: Node, ids: Sequence[str], until: float = 0) -> States:
         """Proven. The node may wait until `until` for all of the messages to settle."""
         return await self._ask(node, Request('messages/states'), ids, until, is_proven=True)
-
-    async def everywhere(self, ids: Sequence[str], link: Link | None = None) -> States:
-        """The most hopeful state that any node gives. A node that fails counts as knowing nothing, except that of
-        `link`, whose error is raised unless it is a refusal. The nodes in `lackedBy` have it neither final nor
-        pending, and those in `rejectedBy` say that it cannot become final."""
-        if not ids:
-            return {}
-        others = [node for node in self._failover.nodes if not link or node is not link.node]
-        asks = [asyncio.wait_for(self.at_node(node, ids), _SURVEY_SECONDS) for node in others]
-        asks += [self.at_link(link, ids, is_proven=True)] if link else []
-        answers = await asyncio.gather(*asks, return_exceptions=True)
-        if link and isinstance(answers[-1], UnavailableError | VerificationError):
-            raise answers[-1]
-        states = [each for answer in answers if isinstance(answer, dict) for each in answer.values()]
-        ranks = {'unknown': 0, 'pending': 2, 'unproven': 3, 'final': 4}
-        found: States = {each: {'id': each, 'state': 'unknown', 'lackedBy': set(), 'rejectedBy': set()} for each in ids}
-        for state in sorted(states, key=lambda each: ranks.get(each['state'], 1)):
-            known, is_verdict = found[state['id']], state['state'] not in ranks
-            if is_verdict or state['state'] == 'unknown':
-                known['lackedBy'].add(state['node'])
-            if is_verdict:
-                known['rejectedBy'].add(state['node'])
-            found[state['id']] = state | {name: known[name] for name in ('lackedBy', 'rejectedBy')}
-        return found
-
-    async def histories(self, height: int) -> list[tuple[str, range]]:
-        """Each node's id and blocks, once it has had a moment to reach this height. A node that fails is skipped."""
-
-        async def ask(node: Node, polls_left: int = _CATCH_UP_POLLS) -> tuple[str, range]:
-            request = Request('status')
-            response = await self._failover.respond(node, request)
-            status = node.body_of(request, response)
-            blocks = range(status.get('firstHeight', 1), status['finalHeight'] + 1)
-            if blocks.stop > height or not polls_left:
-                return identity_of(response) or node.url, blocks
-            await asyncio.sleep(POLL_SECONDS)
-            return await ask(node, polls_left - 1)
-
-        asks = [asyncio.wait_for(ask(node), _SURVEY_SECONDS) for node in self._failover.nodes]
-        return [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, tuple)]
-
-    async def first_kept_height(self) -> int:
-        """Of the nodes that respond, unless they are too few to be believed."""
-        histories = await self.histories(self._anchor.height)
-        return min(blocks.start for _, blocks in histories) if len(histories) >= self.witnesses_needed else 1
-
-    @property
-    def witnesses_needed(self) -> int:
-        """How many nodes must agree that a message is lost, if the client has a genesis file."""
-        return min(2, len(self._failover.nodes))
 
     async def _ask(self, node: Node, template: Request, ids: Sequence[str], until: float, is_proven: bool) -> States:
         found: States = {}
@@ -135,8 +81,7 @@ class Lookups:
                 self._anchor.advance(header['height'], header['id'].hex())
             if self._proofs is None and final:
                 self._anchor.advance(max(each['height'] for each in final), None)
-        source = {'node': identity_of(response) or node.url}
-        return {each['id']: each if each['state'] == 'final' else each | source for each in states}
+        return {each['id']: each for each in states}
 
     async def _verify(self, node: Node, body: dict[str, Any], final: list[dict[str, Any]]) -> list[Header]:
         assert self._anchor.verifier is not None
@@ -149,6 +94,11 @@ class Lookups:
         for each in final:
             each['state'] = 'final' if each['height'] in heights else 'unproven'
         return headers
+
+
+def is_rejected(state: dict[str, Any]) -> bool:
+    """Whether the node says that the message cannot become final."""
+    return state['state'] not in ('final', *OPEN_STATES)
 
 
 def _body_of(node: Node, request: Request, response: Response) -> dict[str, Any]:

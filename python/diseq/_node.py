@@ -119,6 +119,8 @@ class Node(VerifierNode):
             is_declined = error.code == 'no-validator' and problem.get('reasonCode') != 'disk-stalled'
             is_refusal = response.status < 500 or is_declined or problem.get('nothingStored') is True
             error._is_undelivered = is_refusal and 'type' in problem and identity_of(response) == request.node_id
+            # A size limit is the exception, because it applies to every attempt.
+            error._is_undelivered |= response.status == 413
             raise error
         if not isinstance(body, dict):
             raise self.bad_reply()

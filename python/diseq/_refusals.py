@@ -1,28 +1,33 @@
-"""What refusals and failures mean for the entries of the queue: a pause, a smaller request, another node's turn, or the
-end of a call. A further node never makes a call fail (docs/protocol.md, rule CL9)."""
+"""Handles refusals and failures of nodes. An entry is paused, sent in smaller requests or offered to another node,
+until no node is left. Adding a node to `nodes` never turns a success into a failure (docs/protocol.md, rule CL9)."""
 
 import math
 import time
 from bisect import bisect_right
 from collections.abc import Sequence
 from itertools import accumulate
+from typing import NamedTuple
 
-from ._errors import BusyError, DeniedError, Error, NotSequencedError, RefusedError, busy, copy_of, unconfirmed
+from ._errors import BusyError, DeniedError, Error, RefusedError, busy, copy_of, namespace_stopped, outcome_unknown
 from ._failover import SHORT_PAUSE_SECONDS, Failover, RoundError, is_invalid, retry_time_of
 from ._link import STALL_SECONDS, Link
 from ._messages import MAX_REQUEST_BYTES
 from ._node import Node
 from ._queue import Queue, QueueEntry
-from ._watcher import Watcher
 
 _STILL_PENDING = 'has earlier messages of this client that are not final yet'
 
 
+class _Stop(NamedTuple):
+    """An entry that may be stored and that no node takes, with the entries behind it."""
+
+    cause: Error
+    entries: list[QueueEntry]
+
+
 class Refusals:
-    def __init__(self, failover: Failover, queue: Queue, watcher: Watcher, *, is_wary: bool) -> None:
-        # With a genesis file, one node's word does not end an acknowledged message.
-        self._is_wary = is_wary
-        self._failover, self._queue, self._watcher = failover, queue, watcher
+    def __init__(self, failover: Failover, queue: Queue) -> None:
+        self._failover, self._queue = failover, queue
         self.failures: dict[Node, Error] = {}
         """How the last link or handshake at each address has ended."""
 
@@ -40,10 +45,10 @@ class Refusals:
             if (entry := self._blame(link, request, error)) is None:
                 return
             refused = [entry]
-            if error.code == 'not-a-group' and entry.call and entry.copies:
+            if error.code == 'not-a-group' and entry.copies:
                 # Its earlier copy may be pending in another node's batch. Once that is final, the node accepts it.
-                error = busy(link.node.url, _STILL_PENDING, 'busy')
-            elif is_invalid(error) and not (self._is_wary and entry.is_acknowledged):
+                error._is_recovering = True
+            elif is_invalid(error) and entry.state == 'queued':
                 nodes = self._failover.nodes
             elif isinstance(error, DeniedError) and len(entry.namespaces) == 1:
                 refused = [each for each in link.due if each.namespaces == entry.namespaces]
@@ -55,6 +60,7 @@ class Refusals:
         for entry in refused:
             entry.refusals.update(dict.fromkeys(nodes, error))
             entry.refused_at = min(entry.refused_at, error._at)
+        self._queue.resume()
 
     def better_nodes(self, link: Link) -> list[Node]:
         """Those that may take an entry which the link's node does not take soon."""
@@ -66,52 +72,44 @@ class Refusals:
                 better.update(each for each in self._failover.nodes if not entry.is_paused_at(each))
         return [each for each in self._failover.nodes if each in better and each is not link.node]
 
-    async def review(self) -> None:
-        """Ends the calls that have no hope left, and gives up the entries that are refused for good.
-
-        Raises Error if the link's node fails meanwhile.
-        """
+    def review(self) -> None:
+        """Fails the calls that no node can serve. An entry that may be stored and is lastingly refused becomes unknown,
+        and stops the entries behind it (CL13)."""
         queue, link = self._queue, self._queue.link
-        blockers = dict(queue.obstacles(link)) if link else {}
-        hopeless: dict[QueueEntry, Error] = {}
+        blockers = dict(queue.obstacles(link, link.due)) if link else {}
+        stops: dict[QueueEntry, _Stop] = {}
+        stops_by_key: dict[object, _Stop] = {}
         for entry in list(link.due if link else queue.entries):
+            stop = next(filter(None, map(stops_by_key.get, entry.keys)), None) if stops else None
             call = entry.call
-            is_judged = entry.start == call.sent_count if call else entry.refusals and entry in queue.entries
-            if is_judged and (error := self._verdict(entry, blockers.get(entry))):
-                is_for_good = not all(isinstance(each, BusyError) for each in entry.refusals.values())
+            is_due = entry.start == call.sent_count if call else entry.refusals and entry in queue.entries
+            if stop is None and is_due and (error := self._verdict(entry, blockers.get(entry))):
                 if call:
-                    self._fail(entry, error, is_for_good)
-                if is_for_good and entry in queue.entries and not self._is_kept(entry):
-                    hopeless[entry] = self._credible(entry, error)
-        if hopeless:
-            errors = {each: error for entry, error in hopeless.items() for each in entry.open}
-            await self._watcher.give_up(list(hopeless), errors)
+                    self._fail(entry, error)
+                if entry.copies and _lasting_refusals(entry):
+                    stop = stops[entry] = _Stop(error, [])
+            if stop:
+                stop.entries.append(entry)
+                stops_by_key.update(dict.fromkeys(entry.keys if entry.copies else (), stop))
+        for cause, entries in stops.values():
+            self._stop(entries, cause)
         if link:
-            # A group that is refused because it is pending in another batch needs no verdict once it is final.
-            groups = [each for each in link.due if not each.call and link.node in each.refusals]
-            groups = [each for each in groups if each.refusals[link.node].code == 'not-a-group']
-            await self._watcher.retire_final(link, [each for each in groups if each not in hopeless])
             self._end_overdue(link, blockers)
 
-    def _is_kept(self, entry: QueueEntry) -> bool:
-        """A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and
-        loses it if a failed node comes back."""
-        is_denied = all(isinstance(each, DeniedError) for each in entry.refusals.values())
-        return entry.is_acknowledged and is_denied and len(entry.refusals) < len(self._failover.nodes)
-
-    def _credible(self, entry: QueueEntry, error: Error) -> Error:
-        is_alone = len(entry.rejections) < min(2, len(self._failover.nodes))
-        return unconfirmed(error) if isinstance(error, NotSequencedError) and is_alone else error
+    def _stop(self, entries: list[QueueEntry], cause: Error) -> None:
+        stored = [each for each in entries if each.copies and each in self._queue.entries]
+        ids = [each for entry in stored for each in entry.open]
+        is_over_quota = any(each.code == 'over-quota' for each in entries[0].refusals.values())
+        for entry in entries:
+            if entry.call and not (is_over_quota and entry.call.quota_timeout):
+                self._queue.end(entry.call, (outcome_unknown if entry.copies else namespace_stopped)(cause, ids))
+        self._queue.stop([each for each in stored if each.call is None], cause)
 
     def _end_overdue(self, link: Link, blockers: dict[QueueEntry, QueueEntry | None]) -> None:
-        """Ends the calls that wait for an entry that no node takes, or for room in the window while nothing settles."""
+        """Fails the calls that wait for room in the window while nothing settles."""
         overdue = time.monotonic() - max(self._failover.busy_timeout, STALL_SECONDS)
-        for entry, blocker in blockers.items():
-            # Only room in the window can come from the progress of other namespaces.
-            if self._queue.progress_at >= overdue and not (blocker and blocker.refusals):
-                continue
-            is_waiting = blocker and not entry.refusals and not isinstance(blocker.refusals.get(link.node), BusyError)
-            if entry.call and is_waiting and entry.created_at < overdue:
+        for entry, blocker in blockers.items() if self._queue.progress_at < overdue else ():
+            if entry.call and blocker and not (blocker.refusals or entry.refusals) and entry.created_at < overdue:
                 self._queue.end(entry.call, busy(link.node.url, _STILL_PENDING, 'busy'))
 
     def _blame(self, link: Link, request: Sequence[QueueEntry], error: Error) -> QueueEntry | None:
@@ -137,6 +135,10 @@ class Refusals:
         if not all(errors):
             return None
         failure, call = RoundError(list(filter(None, errors))), entry.call
+        lasting = _lasting_refusals(entry) if entry.copies else []
+        # An unknown entry has already used up its `busy_timeout`.
+        if lasting and entry.state == 'unknown':
+            return lasting[-1]
         if entry.patience is None:
             entry.patience = self._failover.patience(*(call.deadline, call.quota_timeout) if call else ())
             # The calls behind it wait for its verdict.
@@ -144,7 +146,7 @@ class Refusals:
         if self._failover.retry_time(failure, entry.patience) is not None:
             return None
         self._failover.report([each for each in failure.errors if each is not failure.most_telling])
-        return failure.most_telling
+        return lasting[-1] if lasting else failure.most_telling
 
     def _error_at(self, node: Node, entry: QueueEntry, blocker: QueueEntry | None) -> Error | None:
         if own := entry.refusals.get(node):
@@ -159,16 +161,15 @@ class Refusals:
         )
         return error if is_current else None
 
-    def _fail(self, entry: QueueEntry, error: Error, is_for_good: bool) -> None:
+    def _fail(self, entry: QueueEntry, error: Error) -> None:
         assert entry.call is not None
         own = copy_of(error)
         if own.index is not None and not entry.start <= own.index < entry.start + len(entry.messages):
             own.index = None
-        later = [each for each in entry.call.queued if each is not entry]
         self._queue.end(entry.call, own)
-        if is_for_good:
-            # They would leave a gap in the import.
-            for each in later:
-                self._queue.remove(each)
-        else:
-            entry.patience = None
+        entry.patience = None
+
+
+def _lasting_refusals(entry: QueueEntry) -> list[Error]:
+    """Those that waiting is not expected to lift."""
+    return [each for each in entry.refusals.values() if not isinstance(each, BusyError)]

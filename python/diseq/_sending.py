@@ -179,7 +179,7 @@ class Sending:
         """Waits for finality, and then raises one error with its own `ids` and those of `failure`."""
         self._writer.wake()
         try:
-            await self._waits.flush([each for each in entries if each.is_acknowledged or each.is_owed], patience)
+            await self._waits.flush([each for each in entries if each.blocks_close], patience)
         except Error as error:
             if failure:
                 error.ids = list(dict.fromkeys([*error.ids, *failure.ids]))

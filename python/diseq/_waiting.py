@@ -5,11 +5,12 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from typing import Any
 
-from ._errors import Error, NotSequencedError, WaitTimeoutError, copy_of, duplicate, not_sequenced, unconfirmed
+from ._errors import Error, WaitTimeoutError, copy_of, duplicate, outcome_unknown, rejection
 from ._failover import POLL_SECONDS, Failover
 from ._link import Anchor
-from ._lookups import OPEN_STATES, Lookups, States
+from ._lookups import OPEN_STATES, Lookups, States, is_rejected
 from ._messages import Position
 from ._node import Node
 from ._queue import Queue, QueueEntry
@@ -29,6 +30,8 @@ class _Wait:
     """The last state of each message that is not settled."""
     positions: dict[str, Position] = field(default_factory=dict)
     errors: dict[str, Error] = field(default_factory=dict)
+    rejections: dict[str, tuple[Error, int]] = field(default_factory=dict)
+    """For messages that are not queued: a node's rejection, and how many more polls may find the message elsewhere."""
     asked: list[Node] = field(default_factory=list)
 
 
@@ -54,8 +57,6 @@ class Waits:
                 await self._poll(wait, min(_HOLD_SECONDS, timeout / 2), deadline)
                 if failed := next(filter(wait.errors.__contains__, ids if wait.errors else ()), None):
                     error = copy_of(wait.errors[failed])
-                    if isinstance(error, NotSequencedError):
-                        error.args = (f'message {failed}: {error}',)
                     error.index, error.may_become_final = ids.index(failed), len(wait.errors) < len(set(ids))
                     raise error
                 if wait.pending and time.monotonic() >= deadline:
@@ -65,7 +66,7 @@ class Waits:
     async def flush(self, entries: Sequence[QueueEntry], patience: float) -> None:
         """Waits for all of the messages, until none has settled for `patience` seconds. The error has `ids`."""
         # Another flush may end first, and forget these.
-        lost = dict(self._queue.lost)
+        expired = {each: outcome_unknown(cause, [each]) for each, cause in self._queue.expired.items()}
         # Unlike the client's calls, this one is not aborted by another `close`.
         calls, deadline = Calls(self._failover.url_awaited_by), time.monotonic() + patience
         with self._awaiting(each for entry in entries for each in entry.open) as wait:
@@ -77,16 +78,16 @@ class Waits:
                     await calls.run(self._poll(wait, _HOLD_SECONDS, deadline), left, grace=_HOLD_SECONDS)
                     self._skip_withdrawn(wait, entries)
                     deadline = time.monotonic() + patience if len(wait.pending) < count else deadline
-                if cause := next(iter({**lost, **wait.errors}.values()), None):
+                if cause := next(iter({**expired, **wait.errors}.values()), None):
                     raise copy_of(cause)
             except Error as error:
-                error.ids = [*lost, *wait.errors, *wait.pending]
-                error.may_become_final = bool(wait.pending) or not isinstance(error, NotSequencedError)
+                error.ids = [*expired, *wait.errors, *wait.pending]
+                error.may_become_final = True
                 error.args = (f'{len(error.ids)} sent messages (`ids`) are not known to be final: {error}',)
                 raise
             finally:
-                for each in lost:
-                    self._queue.lost.pop(each, None)
+                for each in expired:
+                    self._queue.expired.pop(each, None)
 
     def _skip_withdrawn(self, wait: _Wait, entries: Sequence[QueueEntry]) -> None:
         """The last request of a failed call may have shown that no node has its messages."""
@@ -99,6 +100,8 @@ class Waits:
     def _awaiting(self, ids: Iterable[str]) -> Iterator[_Wait]:
         wait = _Wait(dict.fromkeys(ids, 'unknown'))
         self._queue.awaited.update(wait.pending.keys())
+        for entry in filter(None, map(self._queue.by_id.get, wait.pending if self._queue.stopped else ())):
+            self._queue.recheck(entry)
         try:
             yield wait
         finally:
@@ -126,24 +129,9 @@ class Waits:
             return states
 
         states = await self._failover.run(ask, last=wait.asked, deadline=deadline)
-        if self._anchor.verifier:
-            states |= await self._second_opinions(states)
         self._record(wait, states)
         if len(wait.pending) == len(ids):
             await asyncio.sleep(min(polled_at + POLL_SECONDS, deadline) - time.monotonic())
-
-    async def _second_opinions(self, states: States) -> States:
-        """One node's word does not end a wait. The watcher judges queued messages, whose expiries it knows."""
-        failed = [each for each, state in states.items() if state['state'] not in ('final', *OPEN_STATES)]
-        queued = {each: {'state': 'pending'} for each in failed if each in self._queue.by_id}
-        others = await self._lookups.everywhere([each for each in failed if each not in queued])
-        return queued | {
-            each: {
-                **(states[each] if state['state'] == 'unknown' else state),
-                'isAlone': len(state['rejectedBy']) < self._lookups.witnesses_needed,
-            }
-            for each, state in others.items()
-        }
 
     def _record(self, wait: _Wait, states: States) -> None:
         queue, url, settled = self._queue, wait.asked[-1].url, []
@@ -151,26 +139,38 @@ class Waits:
             wait.pending[each], entry = state['state'], queue.by_id.get(each)
             if state['state'] == 'final':
                 # The proof exposes a node whose acknowledgement has hidden a repeat.
-                is_checked = self._anchor.verifier and entry and entry.is_acknowledged
+                is_checked = self._anchor.verifier and entry and entry.state == 'acknowledged'
                 if entry and is_checked and state['height'] < queue.duplicates.bound_of(entry, entry.open[each]):
                     wait.errors[each] = duplicate([0], [], [], url)
                 else:
                     wait.positions[each] = Position(state['height'], state['index'], each)
-            elif state['state'] not in ('pending', 'unproven') and each in queue.lost:
-                wait.errors[each] = queue.lost[each]
-            elif state['state'] not in OPEN_STATES:
-                verdict = not_sequenced(url, state)
-                wait.errors[each] = unconfirmed(verdict) if state.get('isAlone') else verdict
+            elif cause := self._why_unknown(wait, state, url):
+                wait.errors[each] = outcome_unknown(cause, [each])
             else:
                 continue
             del wait.pending[each]
-            queue.lost.pop(each, None)
+            queue.expired.pop(each, None)
             self._release([each])
-            if entry and (
-                state['height'] <= self._anchor.height if state['state'] == 'final' else not self._anchor.verifier
-            ):
+            if entry and state['state'] == 'final' and state['height'] <= self._anchor.height:
                 settled.append(each)
         queue.settle(dict.fromkeys(queue.by_id[each] for each in settled), settled)
+
+    def _why_unknown(self, wait: _Wait, state: dict[str, Any], url: str) -> Error | None:
+        """None if the wait goes on. The writer decides about queued messages. For others, every node gets a turn."""
+        queue, key = self._queue, state['id']
+        if state['state'] == 'unproven':
+            return None
+        if entry := queue.by_id.get(key):
+            return queue.stopped.get(entry)
+        if key in queue.expired:
+            return queue.expired[key]
+        cause, polls_left = wait.rejections.pop(key, (None, len(self._failover.nodes)))
+        cause = rejection(url, state) if is_rejected(state) else cause
+        if cause and state['state'] != 'pending':
+            if polls_left == 1:
+                return cause
+            wait.rejections[key] = cause, polls_left - 1
+        return None
 
     def _late(self, wait: _Wait, when: str) -> Error:
         late, state = next(iter(wait.pending.items()))

@@ -1,5 +1,19 @@
-"""Posts the queue to one node, one request at a time. There is one recovery: whatever goes wrong ends the link, and the
-next link starts at the head of the queue. Callers only wait, so no deadline of theirs interrupts that."""
+"""Delivers a client's messages in order, although nodes fail (docs/protocol.md, rules O5 and CL13).
+
+- The *queue* holds each call's messages as *entries*, until they are final or have expired.
+- A *link* is a connection to one run of one node. The writer posts the queue over it, one request at a time, and the
+  watcher asks what is final. After any failure the link ends, and the next one starts at the head of the queue again.
+- The *anchor* is the latest final block that the client has seen. A write names it, so that no node sequences a resend
+  twice.
+- An acknowledgement has a *ticket*, which is a sequence number. A node's *watermark* says up to which ticket it has
+  settled all messages.
+
+A message has one of three outcomes: final; never stored, if no request can have stored it; or else unknown. The client
+does not guess what has become of an unknown message. It stops the namespace until the message is final, has expired,
+or is accepted.
+
+Callers only add entries and wait. Their timeouts cancel no request, so recovery goes on without them.
+"""
 
 import asyncio
 import logging
@@ -12,7 +26,7 @@ from dataclasses import replace
 from typing import Any
 
 from ._background import log
-from ._errors import BusyError, Error, VerificationError, aborted
+from ._errors import BusyError, Error, RefusedError, VerificationError, aborted
 from ._failover import POLL_SECONDS, Failover, is_invalid, retry_time_of
 from ._link import MAX_STALL_SECONDS, STALL_SECONDS, Anchor, Link
 from ._lookups import Lookups
@@ -30,6 +44,8 @@ from ._watcher import Watcher
 _FRESH_SECONDS = 10
 # The longest pause between two sweeps, and the pause before another handshake while nobody waits.
 _BACKGROUND_SECONDS = 1
+# A review visits every entry, so a long queue is reviewed less often. This keeps it to a few percent of a core.
+_REVIEW_SECONDS_PER_ENTRY = 0.0004
 _MAY_MISS_REPEATS = (
     'may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; '
     'use another node, or set repeats_are_retries'
@@ -42,7 +58,7 @@ class Writer:
     def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
         self._failover, self._queue, self._anchor, self._lookups = failover, queue, anchor, lookups
         self._watcher = Watcher(queue, anchor, lookups)
-        self._refusals = Refusals(failover, queue, self._watcher, is_wary=anchor.verifier is not None)
+        self._refusals = Refusals(failover, queue)
         self._writing: asyncio.Task[None] | None = None
         self._watching: asyncio.Task[None] | None = None
         self._bell: asyncio.Future[None] | None = None
@@ -93,12 +109,12 @@ class Writer:
             if link and link.held and self._watching is None:
                 self._watching = self._start(self._watch())
             if time.monotonic() >= self._review_at:
-                self._review_at = time.monotonic() + POLL_SECONDS
+                self._review_at = time.monotonic() + max(POLL_SECONDS, _REVIEW_SECONDS_PER_ENTRY * len(queue.entries))
                 await self._review()
             elif link is None:
                 nodes = [each for each in self._failover.nodes if self._may_try(each)]
                 await (self._move(nodes[:1]) if nodes else self._pause())
-            elif not link.held and link.is_doubted:
+            elif not link.held and link.has_unproven_rejection:
                 self._leave(link)
             elif time.monotonic() > link.checked_at + _FRESH_SECONDS:
                 # A link holds entries for so long without a sweep only if the event loop has not been running.
@@ -118,7 +134,7 @@ class Writer:
     async def _pause(self) -> None:
         loop = asyncio.get_running_loop()
         self._bell = loop.create_future()
-        timer = loop.call_later(self._review_at - time.monotonic(), self.wake)
+        timer = loop.call_later(min(POLL_SECONDS, self._review_at - time.monotonic()), self.wake)
         try:
             await self._bell
         finally:
@@ -145,12 +161,8 @@ class Writer:
         return self._turn if link.node.is_balanced() else nullcontext()
 
     async def _review(self) -> None:
-        queue, link = self._queue, self._queue.link
-        try:
-            await self._refusals.review()
-        except Error as error:
-            assert link is not None
-            self._end(link, error)
+        queue = self._queue
+        self._refusals.review()
         if not queue.calls and queue.entries:
             self.report_failures()
         if (link := queue.link) is None:
@@ -305,13 +317,14 @@ class Writer:
         self._review_at = -math.inf
         if link is not self._queue.link:
             return
-        link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and is_invalid(error))
+        link.has_unproven_rejection |= self._anchor.verifier is not None and is_invalid(error)
         try:
-            self._refusals.note(link, entries, error)
-            refused = [each for each in link.due if each.call is None and each.refusals.get(link.node) is error]
-            expires_at = refused[0].messages[0].expires_at if refused and not refused[0].is_group else None
-            if error.code == 'expired' and expires_at:
-                await self._watcher.drop_expired(link, expires_at)
+            # A refused message may be final or expired, and then the node may take the rest.
+            is_lasting = error._min_since or isinstance(error, RefusedError) or error.code == 'over-quota'
+            if is_lasting and any(each.copies for each in entries) and await self._watcher.reconcile(link, link.due):
+                return
+            if link is self._queue.link:
+                self._refusals.note(link, entries, error)
         except Error as failure:
             self._end(link, failure)
 
@@ -326,7 +339,7 @@ class Writer:
         ticket = _number_of(response, 'diseq-ticket', math.inf)
         link.has_old_anchor = not link.is_at_tip
         link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
-        link.is_doubted = link.is_doubted or (self._anchor.verifier is not None and any(repeats.values()))
+        link.has_unproven_rejection |= self._anchor.verifier is not None and any(repeats.values())
         if link is self._queue.link:
             self._anchor.note(link, response)
         for entry in filter(self._queue.entries.__contains__, entries):

@@ -19,7 +19,7 @@ OUTCOMES = {
     KeyboardInterrupt: 'aborted',
     asyncio.CancelledError: 'aborted',
     diseq.DuplicateError: 'duplicate',
-    diseq.NotSequencedError: 'not-sequenced',
+    diseq.OutcomeUnknownError: 'unknown',
     diseq.WaitTimeoutError: 'timeout',
     diseq.BusyError: 'busy',
     diseq.UnavailableError: 'unavailable',

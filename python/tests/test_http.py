@@ -175,9 +175,9 @@ class Http(unittest.TestCase):
         url = self.serve(lambda _: (200, {}, {'finalHeight': 10**9, 'to': 10**9}))
         self.assertRaises(diseq.VerificationError, Client(url, trust=Trust(VECTORS['genesis'])).expiry)
 
-    def test_a_wait_raises_for_a_message_that_cannot_become_final(self) -> None:
+    def test_a_wait_raises_for_a_message_that_a_node_rejects(self) -> None:
         url = self.serve(lambda _: (200, {}, {'messages': [{'id': MESSAGE.id, 'state': 'expired'}]}))
-        with self.assertRaisesRegex(diseq.NotSequencedError, 'is expired'):
+        with self.assertRaisesRegex(diseq.OutcomeUnknownError, 'reports the message as expired'):
             Client(url).wait(MESSAGE.id.upper())
 
     def test_a_deadline_names_the_frozen_node(self) -> None:

@@ -19,7 +19,7 @@ from diseq import (
     AsyncClient,
     Client,
     Message,
-    NotSequencedError,
+    OutcomeUnknownError,
     RefusedError,
     Sender,
     Trust,
@@ -119,12 +119,12 @@ class Errors(unittest.TestCase):
             for call, kind in (
                 (client.send_many, RefusedError),
                 (client.send_group, RefusedError),
-                (client.wait_many, NotSequencedError),
+                (client.wait_many, OutcomeUnknownError),
             ):
                 with self.subTest(call.__name__), self.assertRaises(kind) as caught:
                     call(messages)
                 self.assertEqual((caught.exception.code, caught.exception.index), ('expired', 2))
-            for awaited, may_become_final in (messages, True), (messages[2:3] * 2, False):
-                with self.assertRaises(NotSequencedError) as failed:
+            for awaited in messages, messages[2:3] * 2:
+                with self.assertRaises(OutcomeUnknownError) as failed:
                     client.wait_many(awaited)
-                self.assertIs(failed.exception.may_become_final, may_become_final)
+                self.assertEqual((failed.exception.may_become_final, failed.exception.ids), (True, [messages[2].id]))

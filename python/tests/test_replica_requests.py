@@ -70,7 +70,7 @@ class Keys(ReplicaCase):
 
     def test_are_signed_again_when_the_replica_passes_their_last_block_unless_they_have_an_expiry(self) -> None:
         log = Log()
-        replica, log.error = self.start(log), diseq.NotSequencedError('expired', code='expired')
+        replica, log.error = self.start(log), diseq.OutcomeUnknownError('expired', code='expired')
         with ThreadPoolExecutor() as pool:
             lost = pool.submit(submit, replica, 'lost', 'lost')
             limited = pool.submit(replica.submit, Message('limited', 'app', expires_at=3), key='limited', timeout=20)

@@ -16,11 +16,36 @@ from fake_node import PATIENCE_SECONDS, FakeNode
 
 import diseq
 from diseq import AsyncClient, Client, Message
+from diseq._link import Link
 from diseq._positions import root_of
+from diseq._queue import Queue, QueueEntry
+from diseq._submission import Submission
 from diseq._verifier.set_chains import height_of_link
 from diseq._verifier.trees import leaf_hash, levels_up, tree_root
 
 A, B, C = (Message(each) for each in 'abc')
+
+
+class Pauses(unittest.TestCase):
+    def test_a_call_behind_a_paused_one_costs_no_pass_over_the_waiting_calls(self) -> None:
+        queue, node, failover = Queue(repeats_are_retries=False), mock.Mock(), mock.Mock(genesis_hash=None)
+        link = Link(node, 'node', 0)
+        queue.start(link)
+
+        def add(number: int, namespace: str) -> QueueEntry:
+            message = Message(str(number), namespace)
+            queue.add(Submission(failover, [message], 60), [message])
+            return queue.by_id[message.id]
+
+        first, pause = add(0, 'busy'), diseq.BusyError('over quota', code='over-quota', status=429)
+        first.refusals[node], pause.retry_after = pause, 3_600
+        self.assertEqual(queue.next_request(link), [])
+        with mock.patch.object(first, 'pause_end_at', side_effect=AssertionError('visited again')):
+            for number in range(1, 100):
+                add(number, 'busy')
+                self.assertEqual(queue.next_request(link), [])
+            other = add(100, 'other')
+            self.assertEqual(queue.next_request(link), [other])
 
 
 class Repeats(unittest.TestCase):

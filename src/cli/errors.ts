@@ -98,6 +98,8 @@ function hintFor(error: ClientError): string {
       return error.status === 401 && !(error instanceof CredentialsDropped)
         ? ' (set DISEQ_TOKEN or --token-file, or put USER:PASSWORD@ in the URL; to read on the server itself, pass --home)'
         : ''
+    case 'outcome-unknown':
+      return `; check with "diseq proof ID": ${error.ids?.slice(0, 5).join(', ')}`
     case 'aborted':
     case 'duplicate':
     case 'not-placed':

@@ -116,7 +116,8 @@ function successOf({ method }: Call, states: readonly MessageState[]): Result {
   const outcome = states.some(({ isDuplicate }) => isDuplicate) ? 'marked' : 'ok'
   if (method !== 'wait' && method !== 'sendAndWait') return { outcome }
   const { state, height = 0, index = 0 } = states[0] ?? assert.fail()
-  return state === 'final' ? { outcome, position: { height, index } } : { outcome: 'not-sequenced' }
+  assert.equal(state, 'final')
+  return { outcome, position: { height, index } }
 }
 
 async function read(options: ConsumeOptions, { stopsAt }: Call): Promise<Result> {
@@ -136,7 +137,8 @@ function resultOf(error: unknown): Result {
   if (error instanceof RangeError) return { outcome: 'invalid', error: error.message }
   if (!(error instanceof ClientError)) throw error
   const own = ['busy', 'refused', 'timeout', 'aborted', 'other-chain', 'duplicate'].includes(error.code)
-  const outcome = isDenied(error) ? 'denied' : own ? error.code : 'unavailable'
+  const other = isDenied(error) ? 'denied' : own ? error.code : 'unavailable'
+  const outcome = error.code === 'outcome-unknown' ? 'unknown' : other
   const { message, mayBecomeFinal, duplicates, stored, ids } = error
   return { outcome, error: message, mayBecomeFinal, duplicates, stored, ids }
 }

@@ -54,7 +54,7 @@ interface Case {
   readonly steps: readonly Step[]
 }
 
-const failures = ['unavailable', 'busy', 'refused', 'timeout', 'not-sequenced']
+const failures = ['unavailable', 'busy', 'refused', 'timeout', 'unknown']
 
 const sections: Record<string, (Case & { each?: Fields })[]> = parse(
   readFileSync(new URL('cases.yaml', import.meta.url), 'utf8'),

@@ -175,7 +175,6 @@ async function send(data: readonly string[], options: Options, context: Context)
   const duplicates = new Named()
   const open = new Named()
   let count = 0
-  let lost = 0
   const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
   if (data[0] === '-') terminal.endTornLine?.()
   const endWatch = noteInterruption(tally, terminal)
@@ -197,7 +196,6 @@ async function send(data: readonly string[], options: Options, context: Context)
         count += 1
         if (state.isDuplicate === true) duplicates.add(String(count))
         if (state.state === 'pending') open.add(state.id)
-        else if (state.state !== 'final') lost += 1
       }
       if (count >= manyMessages)
         terminal.progress(`${plural(count, 'message')} ${isFinalAwaited ? 'final' : 'accepted'}`)
@@ -211,17 +209,11 @@ async function send(data: readonly string[], options: Options, context: Context)
   }
   if (count === 0) throw new UsageError('no messages on standard input; nothing was sent')
   if (count >= manyMessages)
-    terminal.note(
-      `${plural(count - lost, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`,
-    )
+    terminal.note(`${plural(count, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`)
   if (duplicates.count > 0)
     terminal.note(
       `diseq: duplicate, sequenced only once: message${duplicates.count === 1 ? '' : 's'} ${duplicates} (use --unique to send identical messages separately)`,
     )
-  if (lost > 0) {
-    terminal.note(`diseq: ${plural(lost, 'message')} will not be included in the chain (marked above)`)
-    context.exitCode = exitCodes.failed
-  }
   if (client.failure !== undefined) {
     const { code, message } = client.failure
     const why = code === 'timeout' ? `not final within ${options.waitTimeout} s` : formatText(message)

@@ -12,7 +12,7 @@ import { Shortfall, untilCaughtUp } from '../reading/latest.ts'
 import { contextOf } from '../reading/read-client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
-import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import type { OutgoingMessage } from '../json/replies.ts'
 import { VerifiedClient } from '../verified.ts'
 import { checkMessage, mapMessages } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
@@ -26,7 +26,6 @@ import {
   consumedOf,
   type MessageInput,
   type MessagePosition,
-  NotSequencedError,
   outgoingOf,
   positionOf,
   type Sent,
@@ -96,7 +95,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const states = await this.#run(options.signal, (signal) =>
       this.client.send(messages, sendOptionsOf(options, signal)),
     )
-    const sent = resultsOf(states)
+    const sent = states.map(sentOf)
     if (options.wait) await this.#requirePlaced(sent, options, startMs)
     return isList ? sent : (sent[0] as Sent)
   }
@@ -109,15 +108,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
       if (options.isGroup ?? Reflect.get(options, 'group'))
         throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
-      let takenCount = 0
-      const arrays = arraysOf(messages, (message) => {
-        takenCount += 1
-        this.#sealed.note(message)
-      })
+      const arrays = arraysOf(messages, (message) => this.#sealed.note(message))
       const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true }
       try {
         for await (const states of this.client.sendMany(arrays, own)) {
-          const results = mapMessages(states, sentOf)
+          const results = states.map(sentOf)
           if (options.wait) await this.#requirePlaced(results, options, performance.now())
           sent.push(...results)
         }
@@ -125,9 +120,6 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
         if (isDuplicateError(error)) throw afterSent(error, sent)
         // Each message was an array of its own.
         if (Object(error).index === 0) Object.assign(error as Error, { index: sent.length })
-        // Later messages are sent ahead, and their states are not known.
-        if (error instanceof NotSequencedError && (sent.length > 0 || takenCount > 1))
-          Object.assign(error, { mayBecomeFinal: true })
         throw error
       }
       return sent
@@ -323,16 +315,6 @@ function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal):
   if (wait === undefined) return { ...others, signal }
   if (wait === 'final' || typeof wait === 'boolean') return { ...others, wait, signal }
   throw new RangeError(`wait: expected 'final', got ${String(wait)}`)
-}
-
-/** @throws NotSequencedError */
-function resultsOf(states: readonly MessageState[]): Sent[] {
-  try {
-    return mapMessages(states, sentOf)
-  } catch (error) {
-    const mayBecomeFinal = states.some(({ state }) => state === 'final' || state === 'pending')
-    throw Object.assign(error as NotSequencedError, { mayBecomeFinal })
-  }
 }
 
 /** Makes the error of `Client.sendMany` cover the messages that it had yielded before. */

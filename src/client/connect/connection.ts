@@ -38,7 +38,7 @@ export type ConsumerOptions = Range & { readonly sendersFile?: string | URL | un
 
 export interface Connection {
   /** With `wait: 'final'`, resolves with the message's position once it is final; with a genesis file, it is proven.
-   *  @throws ClientError, such as `not-placed` for a sealed message that does not count; NotSequencedError */
+   *  @throws ClientError, such as `not-placed` for a sealed message that does not count, or `outcome-unknown` */
   send(message: MessageInput, options: FinalOptions): Promise<Sent & MessagePosition>
   /** Resolves once the message is on a node's disk. The messages of a namespace become final in the order of the calls,
    *  awaited or not. @throws ClientError with `mayBecomeFinal`; `duplicate` if it is unsigned and repeats an
@@ -68,7 +68,7 @@ export interface Connection {
   ): Promise<SignedMessage>
   /** Resolves once the message is final, by default within 60 s. With a genesis file, its position is proven.
    *  @throws ClientError, such as `not-placed` for one of the connection's last 200,000 sealed messages that does not
-   *  count; NotSequencedError */
+   *  count; `outcome-unknown` */
   wait(message: string | { readonly id: string }, options?: CallLimits): Promise<MessagePosition>
   /** The verified proof of a final message, as JSON that anybody can check with the genesis file. Given a position, it
    *  proves that one. @throws ClientError `refused` if no node has the message as final. */

@@ -3,14 +3,13 @@ export type { Delivery } from '../consumer/delivery.ts'
 export { connect } from './connect.ts'
 export type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
 export { type Json, readJson } from './json.ts'
-export {
-  type ConsumedItem,
-  type Entry,
-  type MessageInput,
-  type MessagePosition,
-  NotSequencedError,
-  type Sent,
-  type SignedMessage,
+export type {
+  ConsumedItem,
+  Entry,
+  MessageInput,
+  MessagePosition,
+  Sent,
+  SignedMessage,
 } from './messages.ts'
 export type { ConnectOptions } from './settings.ts'
 export { messageFromText, messageToText } from './text.ts'

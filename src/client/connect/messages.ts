@@ -56,25 +56,6 @@ export interface Entry extends MessageItem {
 
 export type ConsumedItem = Entry | SkippedItem | ProgressItem
 
-/** A message can no longer become final. */
-export class NotSequencedError extends Error {
-  override readonly name = 'NotSequencedError'
-  readonly code = 'not-sequenced'
-  /** Whether other messages of the call may be final, or still become so. */
-  readonly mayBecomeFinal: boolean = false
-  readonly id: MessageId
-  readonly state: 'expired' | 'refused'
-  /** Which message of the call to `send` or `sendMany` it is, counted from 0. */
-  declare readonly index?: number
-
-  constructor({ id, state, reason }: Pick<MessageState, 'id' | 'state' | 'reason'>) {
-    const what = state === 'expired' ? 'has expired' : 'was refused'
-    super(`message ${id} ${what}, and can no longer become final${reason ? `: ${reason}` : ''}`)
-    this.id = id
-    this.state = state === 'expired' ? state : 'refused'
-  }
-}
-
 /** A byte order mark is part of a message, as in Python. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
@@ -85,15 +66,13 @@ export function outgoingOf(message: MessageInput): OutgoingMessage {
   return withBytes(message)
 }
 
-/** @throws NotSequencedError */
 export function sentOf(state: MessageState): Sent {
   const isDuplicate = state.isDuplicate === true
   return state.state === 'pending' ? { id: state.id, isDuplicate } : { ...positionOf(state), isDuplicate }
 }
 
-/** @param state one that is not pending. @throws NotSequencedError */
+/** @param state that of a final message. */
 export function positionOf(state: MessageState): MessagePosition {
-  if (state.state !== 'final') throw new NotSequencedError(state)
   return { id: state.id, height: state.height as number, index: state.index as number }
 }
 

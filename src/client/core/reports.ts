@@ -24,13 +24,13 @@ export class FailureReports {
     if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
   }
 
-  /** The client stops resending these acknowledged messages, and no call is waiting for them. Every id is reported. */
-  noteLost(node: string, all: readonly MessageId[], why: string): void {
+  /** The outcome of these acknowledged messages has become unknown, and no call is waiting for them. Every id is reported. */
+  noteUnknown(node: string, all: readonly MessageId[], why: string): void {
     const report = this.#onFailure ?? warn
     for (let at = 0; at < all.length; at += idsPerReport) {
       const ids = all.slice(at, at + idsPerReport)
-      const sentence = `acknowledged messages are not known to be final at ${node}, and are no longer resent (${why})`
-      report(new ClientError('failed', `${sentence}: ${ids.join(' ')}`, { node, ids }))
+      const sentence = `the outcome of acknowledged messages is unknown at ${node} (${why})`
+      report(new ClientError('outcome-unknown', `${sentence}: ${ids.join(' ')}`, { node, ids }))
     }
   }
 

@@ -3,7 +3,7 @@
 import { unescapePatterns } from '../core/names.ts'
 import { encodeKeyedContent, isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
-import { type CallLimits, type Connection, type MessageInput, NotSequencedError } from '../connect/index.ts'
+import type { CallLimits, Connection, MessageInput } from '../connect/index.ts'
 import { hasTurnKey, type Turn, takeTurn } from '../connect/turns.ts'
 import { ClientError } from '../core/errors.ts'
 import { sleep, unlessAborted } from '../core/signals.ts'
@@ -277,7 +277,6 @@ function pruned(request: Request): ReplicaError {
 /** A node that reports `expired` (422) may be faulty, and one that has pruned (410) does not know. Only the replica can
  *  tell whether the message is final. */
 function isHearsay(error: unknown): boolean {
-  return error instanceof NotSequencedError
-    ? error.state === 'expired'
-    : [410, 422].includes(Object(error).status)
+  const { problemCode, status } = Object(error)
+  return problemCode === 'expired' || status === 410 || status === 422
 }

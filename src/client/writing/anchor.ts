@@ -1,6 +1,6 @@
-// The anchor: the latest final block that a writer has heard of. The writer uses only nodes that have it, so a rollback stops
-// it, and no message that it sends later can be in a block up to the anchor (protocol CL8). With a genesis file the anchor
-// is always a verified block, so no node can move it out of the others' reach.
+// The anchor is the latest final block that a sender has heard of. The sender uses only nodes that have it, so a rollback stops
+// the sender, and a new message cannot be in a block up to the anchor (protocol CL8). With a genesis file, the anchor is always
+// a verified block, so a faulty node cannot raise it above the tips of the honest ones.
 import { sha256Hex } from '#crypto'
 import { fromBase64 } from '../../codec/index.ts'
 import { ClientError, isPruned } from '../core/errors.ts'
@@ -81,7 +81,7 @@ export class Anchor {
   }
 }
 
-function tipOf(reply: Reply): BlockName {
+export function tipOf(reply: Reply): BlockName {
   const { finalHeight, finalBlockId } = bodyOf<Partial<NodeStatus>>(reply)
   return Number.isSafeInteger(finalHeight)
     ? { height: finalHeight as number, id: finalBlockId }

@@ -1,6 +1,6 @@
 // One call of `send` in the queue: its encoded messages, what nodes have said about them, and who waits for them.
 import type { MessageId } from '../../types/index.ts'
-import type { ClientError } from '../core/errors.ts'
+import { Busy, type ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import { checkOutgoing, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
@@ -48,8 +48,28 @@ export interface Caller {
   reject(error: unknown): void
 }
 
-/** Why a message is no longer sent: it has failed its call as a duplicate, or no node will take it. */
-export type Withdrawal = 'repeat' | 'dropped'
+/** The state of an entry while it is in the queue. Protocol CL13 has the transitions, and Python has the same type. */
+type EntryState =
+  /** No request can have stored its messages. */
+  | 'queued'
+  /** A request may have stored them, but no node has acknowledged them. */
+  | 'written'
+  | 'acknowledged'
+  /** They may be stored, but no node takes them. Later calls in their namespaces fail. */
+  | 'unknown'
+
+/** Why a message has left the queue ahead of the rest of its entry, without a position. */
+export type Withdrawal = 'repeat' | 'expired'
+
+/** An entry's messages in a request. */
+export interface Part {
+  readonly entry: Entry
+  readonly indexes: readonly number[]
+}
+
+export function idsOf(parts: readonly Part[]): MessageId[] {
+  return parts.flatMap(({ entry, indexes }) => indexes.map((at) => (entry.states[at] as MessageState).id))
+}
 
 const none: readonly number[] = []
 
@@ -75,23 +95,26 @@ export class Entry {
   firstHeight = Number.POSITIVE_INFINITY
   /** The same for the messages that repeat an unfinished or failed call, by index. */
   retried: Map<number, number> | undefined
-  isAcknowledged = false
   /** Whether its call has failed, so that an equal call is a retry. */
   hasFailed = false
-  /** Whether its call has failed although the program still wanted it, as after a timeout. */
-  isOwed = false
+  /** `flush` waits for this entry: it was acknowledged, or its call failed but was not cancelled. */
+  blocksFlush = false
   /** The queue's call count when a caller last began to wait. Only later failures of nodes count against it. */
   askedAt: number
-  /** Since when no node takes it, on the client's clock. */
+  /** When nodes began to refuse it or to fail, on the client's clock. */
   stuckSinceMs: number | undefined
   /** The addresses that have refused it, and the time until which each has asked for a pause. */
   refusals: Map<string, ClientError> | undefined
   pauses: Map<string, number> | undefined
-  /** The addresses that have refused it after acknowledging it, so that another acknowledgement of theirs is no progress. */
+  /** The addresses that have acknowledged it and then rejected it. Their next acknowledgement does not count as progress. */
   revokedBy: Set<string> | undefined
   /** How often a node has acknowledged it and then not known it. */
   lossCount = 0
   readonly #texts: readonly string[]
+  /** The `expiresAt` of the messages that have one, by index. */
+  #expiries: Map<number, number> | undefined
+  /** The other two states follow from `copies`. */
+  #state: 'acknowledged' | 'unknown' | undefined
   #inFlightCount = 0
   #acknowledgedCount = 0
   /** The messages that every acknowledgement has listed as duplicates. */
@@ -109,6 +132,8 @@ export class Entry {
       if (!isSigned) this.plain.push(at)
       const text = JSON.stringify(messageToJson(message))
       keys.add(message.namespace ?? undefined)
+      if (typeof message.expiresAt === 'number')
+        this.#expiries = (this.#expiries ?? new Map()).set(at, message.expiresAt)
       sizeBytes += text.length + 1
       return text
     })
@@ -118,6 +143,30 @@ export class Entry {
     this.keys = [...keys]
     this.sizeBytes = sizeBytes
     this.states = this.ids.map((id) => ({ id: id as MessageId, state: 'pending' }))
+  }
+
+  get state(): EntryState {
+    return this.#state ?? (this.copies > 0 ? 'written' : 'queued')
+  }
+
+  moveTo(state: 'acknowledged' | 'unknown'): void {
+    this.#state = state
+    if (state === 'acknowledged') this.blocksFlush = true
+  }
+
+  /** Whether it is `queued` or `written`, so that its call may still be waiting for the first acknowledgement. */
+  get isNew(): boolean {
+    return this.#state === undefined
+  }
+
+  /** Whether a request that has ended may have stored it. One that is in flight may yet be refused. */
+  get mayBeStored(): boolean {
+    return this.copies > this.#inFlightCount
+  }
+
+  /** The refusals that waiting is not expected to lift. */
+  get lastingRefusals(): ClientError[] {
+    return [...(this.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
   }
 
   /** The lowest block that may contain one of the messages (protocol CL8). */
@@ -135,7 +184,7 @@ export class Entry {
   /** Whether it needs a request of its own. An empty call does, so that the node's refusal of it reaches that call. */
   get isAlone(): boolean {
     const { isGroup, readReceipt } = this.options
-    return isGroup || this.ids.length === 0 || (readReceipt !== undefined && !this.isAcknowledged)
+    return isGroup || this.ids.length === 0 || (readReceipt !== undefined && this.isNew)
   }
 
   /** The indexes of the messages that are neither withdrawn nor known to be settled. */
@@ -145,13 +194,18 @@ export class Entry {
     return open
   }
 
-  /** The indexes of the messages of its next request. A group is never split, and a first write is checked as a whole. */
+  /** The indexes of the messages of its next request. A group is never split. */
   get toSend(): number[] {
-    return this.options.isGroup || !this.isAcknowledged ? [...this.ids.keys()] : this.open
+    return this.options.isGroup ? [...this.ids.keys()] : this.open
   }
 
   isOpen(at: number): boolean {
     return this.states[at]?.state === 'pending' && !this.#withdrawn?.has(at)
+  }
+
+  /** Whether no block above this height can include the message. */
+  isExpired(at: number, height: number): boolean {
+    return (this.#expiries?.get(at) ?? Infinity) <= height
   }
 
   withdraw(at: number, why: Withdrawal): void {
@@ -162,8 +216,8 @@ export class Entry {
   /** The messages that the program counts on, and that are not known to be final.
    *  @param isSettled whether a watermark or the states have retired the entry. */
   idsNotFinal(isSettled: boolean): MessageId[] {
-    const isMissing = ({ state }: MessageState, at: number) =>
-      this.isOpen(at) ? !isSettled : state !== 'final' && this.#withdrawn?.get(at) !== 'repeat'
+    const isMissing = (_: MessageState, at: number) =>
+      this.isOpen(at) ? !isSettled : this.#withdrawn?.get(at) === 'expired'
     return this.states.filter(isMissing).map(({ id }) => id)
   }
 
@@ -171,9 +225,15 @@ export class Entry {
     return this.#texts[at] as string
   }
 
-  /** Parses a message again. Only refusals need this, so entries do not keep the fields. */
-  fieldsOf(at: number): { readonly namespace?: string | null; readonly expiresAt?: number | null } {
-    return JSON.parse(this.textOf(at))
+  /** Parses the message again. Only refusals need this, so entries do not keep the field. */
+  namespaceOf(at: number): string | undefined {
+    return JSON.parse(this.textOf(at)).namespace ?? undefined
+  }
+
+  /** Records that an earlier call may have stored a message, in this block or a later one. */
+  noteEarlierCopy(at: number, since: number): void {
+    this.retried ??= new Map()
+    this.retried.set(at, since)
   }
 
   /** Keeps it from an address until this time at least. */
@@ -191,7 +251,8 @@ export class Entry {
   /** Records the end of a request that was not acknowledged. */
   endWrite({ mayBeStored }: { readonly mayBeStored: boolean }): void {
     this.#inFlightCount -= 1
-    if (!mayBeStored) this.copies -= 1
+    // Every node refuses a request with an invalid message.
+    if (!mayBeStored || this.ids.includes(undefined)) this.copies -= 1
   }
 
   /** Records the end of a request that was acknowledged. @param listed the messages that the node already had. */

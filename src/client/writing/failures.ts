@@ -1,11 +1,10 @@
-// Decides when a call fails: once every address has refused its entry or has failed, and waiting for one of them to recover
-// is pointless or has taken `busyTimeoutMs`. So a further node never makes a call fail (protocol CL9).
-import { Busy, CatchingUp, ClientError, DiskStalled, isDenied, OverQuota } from '../core/errors.ts'
+// Decides when a call fails: every address has refused its entry or has failed, and either none can recover, or the wait for
+// that has taken `busyTimeoutMs`. Adding a node to `nodes` never turns a success into a failure (protocol CL9).
+import { Busy, CatchingUp, ClientError, DiskStalled, OverQuota } from '../core/errors.ts'
 import { isDown, pollMs } from '../core/retries.ts'
 import { LacksAnchor } from './anchor.ts'
-import type { Entry } from './entry.ts'
-import type { Link, Sending } from './link.ts'
-import { failCallsBehind, giveUp } from './refusals.ts'
+import type { Entry, OrderKey } from './entry.ts'
+import { isPendingGroup, type Link, type Sending } from './link.ts'
 
 /** How the last link to an address, or its handshake, has ended. */
 interface Ending {
@@ -15,6 +14,14 @@ interface Ending {
   readonly wasLinked: boolean
   /** The link that has been opened since. */
   successor?: Link
+}
+
+/** An entry that may be stored and that no node takes, with the entries behind it. */
+interface Stop {
+  readonly cause: ClientError
+  /** Whether a node would take it once a quota has refilled. */
+  readonly isOverQuota: boolean
+  readonly entries: Entry[]
 }
 
 export class Failures {
@@ -48,8 +55,8 @@ export class Failures {
     else this.#latest.delete(link.node)
   }
 
-  /** Records the end of a link, and ends the calls that have no hope left. @returns the error that the last of them got. */
-  async note(node: string, failure: ClientError | undefined, link: Link | undefined): Promise<unknown> {
+  /** Records the end of a link, and fails the calls that no node can serve. @returns the error that the last of them got. */
+  note(node: string, failure: ClientError | undefined, link: Link | undefined): unknown {
     const { callCount } = this.#sending.queue
     if (failure === undefined) this.#latest.delete(node)
     else this.#latest.set(node, { error: asTransient(failure), at: callCount, wasLinked: link !== undefined })
@@ -57,34 +64,55 @@ export class Failures {
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of link?.refused ?? [])
       entry.refusals = (entry.refusals ?? new Map()).set(node, error)
-    return this.#endHopeless()
+    return this.#failCalls(link)
   }
 
-  async #endHopeless(): Promise<unknown> {
+  /** @param link the link that has ended. What its node still holds does not wait behind a refused entry. */
+  #failCalls(link: Link | undefined): unknown {
     const { queue } = this.#sending
-    const [hopeless, told] = [new Map<Entry, ClientError>(), new Set<unknown>()]
-    const stuck = new Map<Entry, ClientError>()
+    const [stops, stopsByKey, told] = [new Set<Stop>(), new Map<OrderKey, Stop>(), new Set<unknown>()]
     let thrown: unknown
     for (const entry of queue.entries) {
-      const errors = entry.callers.size > 0 || entry.refusals?.size ? this.#errorsOf(entry) : [undefined]
-      if (!errors.every((error) => error !== undefined)) continue
-      if (entry.refusals?.size && entry.copies > 0) stuck.set(entry, obstacleOf(errors))
-      if (this.#awaitsQuota(entry, errors, told) || this.#mayRecover(entry, errors)) continue
-      const lasting = [...(entry.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
-      const error = mostInformative(lasting.length > 0 ? lasting : errors)
-      if (entry.callers.size > 0) thrown = error
-      if (lasting.length > 0 && !isKept(entry, errors, lasting)) hopeless.set(entry, error)
-      else queue.fail(entry, error)
+      let stop = link?.held.has(entry)
+        ? undefined
+        : entry.keys.map((key) => stopsByKey.get(key)).find(Boolean)
+      if (stop?.isOverQuota && entry.options.onOverQuota !== undefined && entry.isNew) continue
+      if (stop === undefined) {
+        const verdict = this.#verdictOn(entry, told)
+        if (verdict === undefined) continue
+        if (entry.callers.size > 0) thrown = verdict.cause
+        if (!entry.mayBeStored || entry.lastingRefusals.length === 0) {
+          queue.fail(entry, verdict.cause)
+          continue
+        }
+        stop = { ...verdict, entries: [] }
+      }
+      stops.add(stop)
+      stop.entries.push(entry)
+      for (const key of entry.mayBeStored ? entry.keys : []) stopsByKey.set(key, stop)
     }
-    if (hopeless.size > 0) await giveUp(this.#sending, hopeless)
-    failCallsBehind(this.#sending, stuck)
+    for (const { entries, cause } of stops) queue.stop(entries, cause)
     return thrown
   }
 
-  #errorsOf({ refusals, askedAt, isAcknowledged }: Entry): (ClientError | undefined)[] {
+  /** Undefined while a node may still take the entry. */
+  #verdictOn(entry: Entry, told: Set<unknown>): Omit<Stop, 'entries'> | undefined {
+    if (entry.callers.size === 0 && !entry.refusals?.size) return undefined
+    const errors = this.#errorsOf(entry)
+    if (!errors.every((error) => error !== undefined) || this.#awaitsQuota(entry, errors, told))
+      return undefined
+    const lasting = entry.lastingRefusals
+    // An unknown entry has already used up its `busyTimeoutMs`.
+    const isStillUnknown = entry.state === 'unknown' && lasting.length > 0
+    if (!isStillUnknown && this.#mayRecover(entry, errors)) return undefined
+    const isOverQuota = errors.some((error) => error instanceof OverQuota)
+    return { cause: mostInformative(lasting.length > 0 ? lasting : errors), isOverQuota }
+  }
+
+  #errorsOf({ refusals, askedAt, isNew }: Entry): (ClientError | undefined)[] {
     return this.#nodes.map((node) => {
       const latest = this.#latest.get(node)
-      const hasRecovered = latest?.successor && (isAcknowledged || latest.successor.hasAcknowledged)
+      const hasRecovered = latest?.successor && (!isNew || latest.successor.hasAcknowledged)
       const isCurrent = latest !== undefined && latest.at > askedAt && !hasRecovered
       return refusals?.get(node) ?? (isCurrent ? latest.error : undefined)
     })
@@ -113,7 +141,8 @@ export class Failures {
     const isTransient = (error: ClientError) =>
       error.code === 'busy' ||
       (mayRestart && isDown(error)) ||
-      (entry.isAcknowledged && error.code === 'timeout')
+      (!entry.isNew && error.code === 'timeout') ||
+      isPendingGroup(entry, error)
     return errors.some((error) => isTransient(error) && this.#isInTime(entry, error))
   }
 
@@ -130,17 +159,6 @@ export class Failures {
     const pauseMs = error instanceof Busy ? (error.status === 429 ? error.askedMs : error.waitMs) : pollMs
     return nowMs - sinceMs + pauseMs <= context.busyTimeoutMs
   }
-}
-
-/** A denial also holds for the namespace's later messages, so giving up an acknowledged one gains nothing, and loses it if
- *  its node comes back or the denial ends. @param lasting those of the errors that waiting does not heal. */
-function isKept(entry: Entry, errors: readonly ClientError[], lasting: readonly ClientError[]): boolean {
-  return entry.isAcknowledged && lasting.every(isDenied) && errors.some((each) => !lasting.includes(each))
-}
-
-/** What the calls behind an entry wait for. Some wait for a quota without a limit, whatever the other nodes say. */
-function obstacleOf(errors: readonly ClientError[]): ClientError {
-  return errors.find((error) => error instanceof OverQuota) ?? mostInformative(errors)
 }
 
 /** A 412 is no refusal of the request: the node has restarted, or a load balancer keeps picking others. */

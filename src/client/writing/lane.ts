@@ -110,7 +110,7 @@ export class Lane {
       const { link } = this
       link?.end()
       this.link = undefined
-      attempts.report(result instanceof Cancelled ? result : await this.#onEnd(node, link, result))
+      attempts.report(result instanceof Cancelled ? result : this.#onEnd(node, link, result))
       this.node = undefined
     }
     this.#isRunning = false
@@ -168,12 +168,8 @@ export class Lane {
     return leaving
   }
 
-  /** Chooses where to go on, and ends the calls that no node is left for. @returns the error that those have got. */
-  async #onEnd(
-    node: string,
-    link: Link | undefined,
-    result: Leaving | ClientError | undefined,
-  ): Promise<unknown> {
+  /** Chooses where to go on, and fails the calls that no node can serve. @returns the error that those have got. */
+  #onEnd(node: string, link: Link | undefined, result: Leaving | ClientError | undefined): unknown {
     const { context } = this.#sending
     const { failures } = this.#options
     const error = result instanceof ClientError ? result : undefined
@@ -198,7 +194,7 @@ export class Lane {
     this.#repeats = 0
     this.#avoided.clear()
     this.#order = [...this.#order.filter((other) => other !== node), node]
-    const thrown = await failures.note(node, error, link)
+    const thrown = failures.note(node, error, link)
     // A failure pauses the address. A refusal pauses only its entries there, so that other namespaces go on.
     link?.pauseRefused(pauseMs)
     if (error !== undefined || isRenewal)
@@ -252,7 +248,7 @@ export class Lane {
     link.end()
   }
 
-  /** An error that is no node's, such as that of a program's callback, must reach the callers, and must not end the lane. */
+  /** An error that does not come from a node, such as that of a program's callback, must reach the callers, and must not end the lane. */
   #failAll(error: unknown): ClientError {
     const { queue } = this.#sending
     for (const entry of queue.entries) queue.fail(entry, error)

@@ -1,6 +1,6 @@
-// A link: a client's connection to one run of one node (protocol CL4). Every request names that node, and all that the client
-// knows about it ends with the link. A node keeps the order of what it acknowledges, and a link gives it the queue from its
-// head, so every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
+// A link is a client's connection to one run of one node (protocol CL4). Every request names that node, and what the client
+// knows about the node ends with the link. Each link sends the queue from its head, and a node keeps the order of what it
+// acknowledges. So every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
 import type { AccountReply } from '../../types/index.ts'
 import { ClientError, isDenied, rethrowNamingRoutes } from '../core/errors.ts'
 import { bodyOf, type Reply } from '../core/exchange.ts'
@@ -27,12 +27,16 @@ export interface Sending {
   readonly anchor: Anchor
 }
 
+type Status = { readonly isReady?: boolean; readonly isAtTip?: boolean; readonly firstHeight?: number }
+
 export interface Handshake {
   readonly node: string
   readonly nodeId: string | undefined
   readonly isReady: boolean
   /** Whether the node knows that it has the latest blocks. Any other may take a repeat for a new message. */
   readonly isAtTip: boolean
+  /** Whether the node says that it lacks the first blocks. */
+  readonly hasPruned: boolean
   /** False for a node of release 0.9.0, which lets no browser send the header `diseq-request`. */
   readonly marksRepeats: boolean
 }
@@ -53,10 +57,10 @@ export async function shakeHands(
   const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
-  const { isReady = true, isAtTip = isReady } = bodyOf<{ isReady?: boolean; isAtTip?: boolean }>(status)
+  const { isReady = true, isAtTip = isReady, firstHeight = 1 } = bodyOf<Status>(status)
   const hasTickets = status.settled !== undefined
   if (anchor.sets !== undefined && !hasTickets) await requireReadRight({ ...own, nodeId })
-  return { node, nodeId, isReady, isAtTip, marksRepeats: hasTickets }
+  return { node, nodeId, isReady, isAtTip, hasPruned: firstHeight > 1, marksRepeats: hasTickets }
 }
 
 /** The proofs of release 0.9.0 contain the messages. A node that gives none must get no message, because any node can claim
@@ -84,7 +88,7 @@ function unlessHidden(error: unknown): Reply | undefined {
   throw error
 }
 
-/** Wakes one waiting loop. A loop checks its condition right before it waits, so a ring in between is not needed. */
+/** Wakes one waiting loop. A ring is lost if no loop waits, so a loop must check its condition right before it waits. */
 class Bell {
   #wake: (() => void) | undefined
 
@@ -100,10 +104,21 @@ class Bell {
   }
 }
 
+/** The result of a pass over a link's due entries. A long pause may collect thousands, so new calls do not repeat the pass. */
+interface Scan {
+  /** The entries that are not known to be blocked, in order. */
+  readonly candidates: Set<Entry>
+  /** For each key, the number of the first entry that is paused, is refused, or waits behind such an entry. */
+  readonly blockedFrom: Map<OrderKey, number>
+  /** When the first pause ends. */
+  resumeAtMs: number
+}
+
 export class Link implements QueueReader {
   readonly sending: Sending
   readonly node: string
   readonly nodeId: string | undefined
+  readonly hasPruned: boolean
   isAtTip: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
@@ -120,23 +135,25 @@ export class Link implements QueueReader {
   headSinceMs: number
   /** The node's latest watermark that the watcher has not used yet. */
   watermark: Watermark | undefined
-  /** Halved while the node refuses a shared request without saying whose fault that is. */
+  /** The size limit of a request. It is halved when the node refuses a shared request without naming a message. */
   requestBytes = requestBytesMax
   hasAcknowledged = false
   hasSettled = false
-  /** Whether the node has failed a call by its word alone, although the client has a genesis file. */
-  isDoubted = false
+  /** With a genesis file: set after an unproven rejection, so that the next call goes to another node. */
+  hasUnprovenRejection = false
   readonly #wants: (entry: Entry) => boolean
   readonly #ended: AbortController
   readonly #context: CallContext
   readonly #name: string | undefined
+  /** Lets `nextRequest` skip the blocked entries that it has already seen. Undefined if one of them may be free again. */
+  #scan: Scan | undefined
   #writeCount = 0
   #lastCall = Number.POSITIVE_INFINITY
 
   /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
   constructor(
     sending: Sending,
-    { node, nodeId, isAtTip, marksRepeats }: Handshake,
+    { node, nodeId, isAtTip, hasPruned, marksRepeats }: Handshake,
     { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
   ) {
     const { context, queue } = sending
@@ -144,6 +161,7 @@ export class Link implements QueueReader {
     this.node = node
     this.nodeId = nodeId
     this.isAtTip = isAtTip
+    this.hasPruned = hasPruned
     this.#name = marksRepeats ? Math.random().toString(36).slice(2) : undefined
     this.startedAtMs = this.activeAtMs = context.now()
     this.headSinceMs = earlier?.headSinceMs ?? this.startedAtMs
@@ -185,11 +203,17 @@ export class Link implements QueueReader {
   onAdded(entry: Entry): void {
     if (!this.#wants(entry)) return
     this.due.add(entry)
+    this.#scan?.candidates.add(entry)
+    this.writerBell.ring()
+  }
+
+  onResumed(): void {
+    this.#scan = undefined
     this.writerBell.ring()
   }
 
   onRemoved(entry: Entry): void {
-    this.due.delete(entry)
+    if (this.due.delete(entry) && !this.#scan?.candidates.delete(entry)) this.#scan = undefined
     this.refused.delete(entry)
     // The window has room again, or a paused entry no longer holds up others.
     if (this.due.size > 0) this.writerBell.ring()
@@ -210,36 +234,42 @@ export class Link implements QueueReader {
   /** Keeps the refused entries from this address for a while, and for longer if nobody waits for them. */
   pauseRefused(pauseMs: number): void {
     const nowMs = this.sending.context.now()
-    for (const entry of this.refused.keys())
-      entry.pause(this.node, nowMs + (entry.callers.size > 0 ? pauseMs : patienceMs))
+    for (const [entry, error] of this.refused) {
+      const isUrgent = entry.callers.size > 0 || (entry.state !== 'unknown' && isPendingGroup(entry, error))
+      entry.pause(this.node, nowMs + (isUrgent ? pauseMs : patienceMs))
+    }
   }
 
-  /** Takes back an entry that the node has acknowledged, and now reports as refused. */
+  /** Takes back an entry that the node has acknowledged, and now rejects. */
   revoke(entry: Entry, error: ClientError): void {
     entry.revokedBy ??= new Set()
     entry.revokedBy.add(this.node)
     if (this.held.delete(entry)) this.due.add(entry)
     this.refuse([entry], error)
-    this.writerBell.ring()
+    this.onResumed()
   }
 
   /** The oldest entries that the node lacks. It skips a paused or refused one, with all that must follow it.
    *  @returns also when the first pause ends. */
   nextRequest(): { readonly entries: readonly Entry[]; readonly resumeAtMs: number } {
     const { queue, context } = this.sending
-    const [entries, blocked, nowMs] = [[] as Entry[], new Set<OrderKey>(), context.now()]
-    let [sizeBytes, count, resumeAtMs] = [0, 0, Infinity]
+    const [entries, nowMs] = [[] as Entry[], context.now()]
+    let [sizeBytes, count] = [0, 0]
     if (this.refused.size === 0) this.#lastCall = Infinity
-    for (const entry of this.due) {
+    if (this.#scan === undefined || nowMs >= this.#scan.resumeAtMs) {
+      // A revoked entry is last in `due`, so the order comes from the queue.
+      const candidates = new Set(queue.entries.filter((entry) => this.due.has(entry)))
+      this.#scan = { candidates, blockedFrom: new Map(), resumeAtMs: Infinity }
+    }
+    const scan = this.#scan
+    for (const entry of scan.candidates) {
+      if (!this.due.has(entry) || this.#noteIfBlocked(entry, scan, nowMs)) {
+        scan.candidates.delete(entry)
+        continue
+      }
       if (entry.number >= this.#lastCall) break
       if (isAfterFailure(entry)) {
         queue.fail(entry, new ClientError('aborted', 'not sent, because an earlier message has failed', this))
-        continue
-      }
-      const pauseEndMs = entry.pauses?.get(this.node) ?? -Infinity
-      if (pauseEndMs > nowMs) resumeAtMs = Math.min(resumeAtMs, pauseEndMs)
-      if (pauseEndMs > nowMs || this.refused.has(entry) || entry.keys.some((key) => blocked.has(key))) {
-        for (const key of entry.keys) blocked.add(key)
         continue
       }
       sizeBytes += entry.sizeBytes
@@ -249,8 +279,24 @@ export class Link implements QueueReader {
       if ((first !== undefined && (isOver || first.isAlone || entry.isAlone)) || !queue.admit(entry)) break
       entries.push(entry)
     }
-    return { entries, resumeAtMs }
+    return { entries, resumeAtMs: scan.resumeAtMs }
   }
+
+  /** @returns whether the entry is paused or refused, or must follow one that is. */
+  #noteIfBlocked(entry: Entry, scan: Scan, nowMs: number): boolean {
+    const firstBlocked = (key: OrderKey) => scan.blockedFrom.get(key) ?? Infinity
+    const pauseEndMs = entry.pauses?.get(this.node) ?? -Infinity
+    const isBehind = scan.blockedFrom.size > 0 && entry.keys.some((key) => firstBlocked(key) < entry.number)
+    if (pauseEndMs > nowMs) scan.resumeAtMs = Math.min(scan.resumeAtMs, pauseEndMs)
+    else if (!isBehind && !this.refused.has(entry)) return false
+    for (const key of entry.keys) scan.blockedFrom.set(key, Math.min(firstBlocked(key), entry.number))
+    return true
+  }
+}
+
+/** A node refuses the resend of a group that is pending in another node's batch, and accepts it once that batch is final. */
+export function isPendingGroup({ mayBeStored }: Entry, { problemCode }: ClientError): boolean {
+  return mayBeStored && problemCode === 'not-a-group'
 }
 
 /** Whether no node has the entry, and an earlier call of its `sendMany` has failed. */

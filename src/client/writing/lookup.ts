@@ -1,17 +1,16 @@
-// Asks nodes what has become of messages. With a genesis file, positions are proven (protocol CL11).
+// Asks a node what has become of messages. With a genesis file, positions are proven (protocol CL11).
 import { verifyFinality } from '../../proofs/index.ts'
 import { heightOfPositionsProof, verifyPositions } from '../../proofs/positions.ts'
 import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
 import { bodyOf, type Reply } from '../core/exchange.ts'
-import type { CallContext, OneNode } from '../core/options.ts'
+import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
-import { askAll } from '../core/survey.ts'
 import { messageProofPath } from '../json/paths.ts'
 import type { MessageState } from '../json/replies.ts'
 import { answerOf, fetchProof, type OfBlock } from '../verifying/fetch-proof.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
-import { Anchor, type BlockName } from './anchor.ts'
+import type { Anchor, BlockName } from './anchor.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
@@ -19,7 +18,8 @@ export const maxMessagesPerRequest = 10_000
 export const singleProofsMax = 100
 
 export interface KnownState extends Omit<MessageState, 'state'> {
-  readonly state: MessageState['state'] | 'unknown'
+  /** `unproven` is the client's own state, for a final message whose proof did not fit into the response. */
+  readonly state: MessageState['state'] | 'unknown' | 'unproven'
 }
 
 type Position = KnownState & { readonly height: number; readonly index: number }
@@ -31,19 +31,9 @@ export interface Watermark extends BlockName {
 }
 
 interface Lookup {
-  /** In the order of the ids. A final message that the node has not proven yet counts as pending. */
+  /** In the order of the ids. */
   readonly states: readonly KnownState[]
   readonly watermark: Watermark | undefined
-  /** The node that has answered, or its address if it gave no id. */
-  readonly nodeId: string
-}
-
-/** What all nodes say about a message. */
-export interface Surveyed {
-  /** The most advanced state. */
-  best: KnownState
-  /** The nodes that have it neither final nor pending. */
-  readonly lackedBy: string[]
 }
 
 interface Query {
@@ -54,8 +44,19 @@ interface Query {
   readonly waitMs?: number
 }
 
-export function isSettled(known: KnownState): known is MessageState {
-  return known.state !== 'pending' && known.state !== 'unknown'
+export function isFinal(known: KnownState): known is MessageState {
+  return known.state === 'final'
+}
+
+/** Whether the node says that the message cannot become final. That proves nothing. */
+export function isRejected({ state }: Pick<KnownState, 'state'>): boolean {
+  return state === 'expired' || state === 'refused'
+}
+
+/** Turns such a state into the node's refusal. */
+export function rejectionOf(node: string, { state, reason }: KnownState, index?: number): ClientError {
+  const sentence = `${node} reports the message as ${state}${typeof reason === 'string' ? `: ${reason}` : ''}`
+  return new ClientError('refused', sentence, { node, index })
 }
 
 export function watermarkOf({ settled }: Reply): Watermark | undefined {
@@ -78,16 +79,16 @@ export async function lookUp(
   const withProofs = sets && (await ask('proofs').catch(unlessRouteIsMissing))
   const reply = withProofs ?? (await ask('states'))
   const [states, watermark] = [statesIn(reply, ids), watermarkOf(reply)]
-  const { node, nodeId = node } = reply
+  const { node } = reply
   const finals = states.filter((each): each is Position => each.state === 'final')
-  if (finals.length === 0) return { states, watermark, nodeId }
+  if (finals.length === 0) return { states, watermark }
   if (sets === undefined) {
     const height = finals.reduce((highest, each) => Math.max(highest, each.height), 0)
     await anchor.reach(
       context,
       watermark !== undefined && watermark.height >= height ? watermark : { height },
     )
-    return { states, watermark, nodeId }
+    return { states, watermark }
   }
   const proven = new Set<KnownState>()
   const proofs = withProofs ? byBlock(context, sets, withProofs, finals) : oneByOne(context, sets, finals)
@@ -98,50 +99,8 @@ export async function lookUp(
   if (proven.size === 0)
     throw new ClientError('bad-proof', `${node} cannot prove the positions that it reports`, { node })
   const ifProven = (each: KnownState): KnownState =>
-    each.state !== 'final' || proven.has(each) ? each : { id: each.id, state: 'pending' }
-  return { states: states.map(ifProven), watermark, nodeId }
-}
-
-/** How many nodes must agree that a message is lost, if the client has a genesis file. */
-export function witnessesNeeded({ nodes }: CallContext): number {
-  return Math.min(2, new Set(nodes).size)
-}
-
-/** Asks a node that has had no handshake. It may be on a chain that was rolled back, so its blocks move the anchor only
- *  after one. @throws ClientError */
-async function lookUpUnlinked(context: OneNode, anchor: Anchor, query: Query): Promise<Lookup> {
-  const reached = new Anchor(anchor.sets)
-  const lookup = await lookUp(context, reached, query)
-  if (reached.height <= anchor.height) return lookup
-  const { nodeId } = await anchor.update(context, (status) => status.nodeId === lookup.nodeId)
-  return lookUp({ ...context, nodeId }, anchor, query)
-}
-
-/** Asks all nodes. A node that fails is skipped. */
-export async function lookUpEverywhere(
-  context: CallContext,
-  anchor: Anchor,
-  ids: readonly MessageId[],
-): Promise<Map<MessageId, Surveyed>> {
-  const ranks = ['unknown', 'expired', 'refused', 'pending', 'final']
-  const surveyed = new Map<MessageId, Surveyed>(
-    ids.map((id) => [id, { best: { id, state: 'unknown' }, lackedBy: [] }]),
-  )
-  const distinct = [...surveyed.keys()]
-  for (let at = 0; at < distinct.length; at += maxMessagesPerRequest) {
-    const query = { ids: distinct.slice(at, at + maxMessagesPerRequest), isProven: true }
-    const { answers } = await askAll({ ...context, busyTimeoutMs: 0 }, (own) =>
-      lookUpUnlinked(own, anchor, query),
-    )
-    for (const { states, nodeId } of answers)
-      for (const known of states) {
-        const each = surveyed.get(known.id) as Surveyed
-        const rank = ranks.indexOf(known.state)
-        if (rank > ranks.indexOf(each.best.state)) each.best = known
-        if (rank < ranks.indexOf('pending')) each.lackedBy.push(nodeId)
-      }
-  }
-  return surveyed
+    each.state !== 'final' || proven.has(each) ? each : { id: each.id, state: 'unproven' }
+  return { states: states.map(ifProven), watermark }
 }
 
 /** A node of release 0.9.0 takes the path for that of one message, and refuses the POST. */

@@ -6,7 +6,7 @@ import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
 import type { CallOptions, CallSequence } from './entry.ts'
 
 export interface SendOptions {
-  /** Resolve when all messages are final (or can no longer become final), instead of when they are on the node's disk. */
+  /** Resolve when all messages are final, instead of when they are on the node's disk. */
   readonly isFinalAwaited?: boolean
   /** Timeout for that wait, in milliseconds. Unlimited by default. */
   readonly waitTimeoutMs?: number

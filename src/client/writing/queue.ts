@@ -1,4 +1,4 @@
-// The queue that owns a client's messages from the call until they are settled (protocol O5), and that tells callers their
+// The queue owns a client's messages from the call until they are final or expired (protocol O5), and gives callers their
 // results. It makes no request: links take entries from it, and report what their nodes say.
 import type { MessageId } from '../../types/index.ts'
 import { areAdjacent } from '../../util/adjacent.ts'
@@ -7,25 +7,34 @@ import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import type { MessageState } from '../json/replies.ts'
 import { duplicateError } from './duplicates.ts'
-import type { Caller, Entry, Withdrawal } from './entry.ts'
+import { type Caller, type Entry, idsOf, type OrderKey, type Withdrawal } from './entry.ts'
+import {
+  expiryAt,
+  isOutcomeUnknown,
+  namespaceStopped,
+  outcomeUnknown,
+  type Reason,
+} from './unknown-outcomes.ts'
 
 /** Limit on the entries that are written and not settled. Later calls wait, because evicting one would lose its order. */
 const windowBytes = 32 * 1024 * 1024
 /** The memory of an entry and of a message, besides their JSON. */
 const overheadBytes = { entry: 400, message: 100 } as const
-/** How many lost messages, and how many of failed calls, are remembered. The retry of an older one fails as a duplicate. */
+/** How many expired messages, and how many of failed calls, are remembered. The retry of an older one fails as a duplicate. */
 const failedMax = 1_000_000
 
 /** What the queue keeps up to date in a link. */
 export interface QueueReader {
   onAdded(entry: Entry): void
   onRemoved(entry: Entry): void
+  /** Pauses have ended early. */
+  onResumed(): void
 }
 
 export class Queue {
   readonly readers = new Set<QueueReader>()
-  /** Messages of successful calls that were given up while nobody waited, until a wait or a flush has told the program. */
-  readonly lost = new BoundedMap<MessageId, MessageState>(failedMax)
+  /** Messages of successful calls that expired while nobody waited, until a wait or a flush has told the program. */
+  readonly expired = new BoundedMap<MessageId, Reason>(failedMax)
   readonly refusesRepeats: boolean
   callCount = 0
   /** When an entry was last acknowledged or settled, on the client's clock. */
@@ -38,6 +47,8 @@ export class Queue {
   readonly #byId = new Map<MessageId | undefined, Entry>()
   /** The `since` of each message that a failed call may have stored. */
   readonly #failed = new Map<MessageId | undefined, number>()
+  /** The unknown entries of each stopped namespace, until a caller has them checked again. */
+  readonly #stopped = new Map<OrderKey, Set<Entry>>()
 
   constructor(context: CallContext, { repeatsAreRetries }: { readonly repeatsAreRetries: boolean }) {
     this.#context = context
@@ -66,6 +77,13 @@ export class Queue {
     return this.#byId.get(id as MessageId)
   }
 
+  /** Whether an earlier call may have stored one of these messages. Without ids: whether a failed call may have stored any. */
+  mayHaveStored(ids?: Entry['ids']): boolean {
+    const isStored = (id: MessageId | undefined) =>
+      this.#failed.has(id) || (this.#byId.get(id)?.since ?? Infinity) < Infinity
+    return ids?.some(isStored) ?? this.#failed.size > 0
+  }
+
   /** @throws ClientError `duplicate` if a plain message repeats one of the same call, or of a call that has not failed. */
   add(entry: Entry): void {
     const { ids, plain, states } = entry
@@ -92,7 +110,7 @@ export class Queue {
 
   /** Call after each request that had the entry. It may have been accepted, or have turned out to have no copy. */
   afterWrite(entry: Entry, node: string): void {
-    if (entry.isAccepted && !entry.isAcknowledged) {
+    if (entry.isAccepted && entry.isNew) {
       this.#accept(entry, node)
       if (entry.duplicates.length > 0 && entry.open.length === 0) this.retire(entry, node)
     }
@@ -101,7 +119,7 @@ export class Queue {
     for (const caller of entry.callers) if (caller.goal === 'flush') caller.resolve(entry.states)
   }
 
-  /** Records settled states, and retires the entry if none is left open. The anchor must have reached their blocks.
+  /** Records final messages, and retires the entry if none is left open. The anchor must have reached their blocks.
    *  @param states by the index of their messages. */
   settle(entry: Entry, node: string, states: ReadonlyMap<number, MessageState>): void {
     if (!this.has(entry) || states.size === 0) return
@@ -109,9 +127,6 @@ export class Queue {
     entry.notePositions(states)
     for (const [at, state] of states)
       entry.states[at] = entry.states[at]?.isDuplicate ? { ...state, isDuplicate: true } : state
-    const dropped = [...states].flatMap(([at, { state }]) => (state === 'final' ? [] : at))
-    if (dropped.length > 0)
-      this.#reportLost(entry, dropped, { node, message: 'they have expired or were refused' })
     if (entry.open.length === 0) this.retire(entry, node)
     else for (const caller of entry.callers) if (states.has(caller.at ?? -1)) caller.resolve(entry.states)
   }
@@ -133,17 +148,17 @@ export class Queue {
       if (isSplit && caller.at === undefined)
         this.leave(entry, caller, new ClientError('refused', sentence, { node, problemCode: 'not-a-group' }))
       else caller.resolve(entry.states)
-      if (!isFinal && caller.onAccepted !== undefined) this.#noteFailed(entry)
     }
   }
 
   /** Ends one caller's wait. The entry stays, unless no node can have it. */
   leave(entry: Entry, caller: Caller, error: unknown): void {
-    const ids = entry.isAcknowledged ? entry.states.map(({ id }) => id) : undefined
+    const unknownIds = isOutcomeUnknown(error) ? error.ids : undefined
+    const ids = entry.isNew ? unknownIds : entry.states.map(({ id }) => id)
     const index = error instanceof ClientError ? error.index : undefined
     if (caller.onAccepted !== undefined) {
       this.#noteFailed(entry)
-      entry.isOwed = !(error instanceof Cancelled)
+      entry.blocksFlush ||= !(error instanceof Cancelled)
     }
     // A node also refuses the resend of a split group, whose messages are final.
     const mayBeSplit = error instanceof ClientError && error.problemCode === 'not-a-group'
@@ -157,19 +172,50 @@ export class Queue {
     for (const caller of entry.callers) this.leave(entry, caller, error)
   }
 
-  /** Gives up messages that no node will take. If their caller has been told that a node has them, that is reported. The
-   *  entry's other messages keep their place. */
-  drop(entry: Entry, error: ClientError, given: readonly number[] = entry.open): void {
-    if (!this.has(entry)) return
-    // With `fanout`, another link may have given some up already.
-    const indexes = given.filter((at) => entry.isOpen(at))
-    if (entry.isAcknowledged) this.#reportLost(entry, indexes, error)
-    const [isWhole, dropped] = [indexes.length === entry.open.length, new Set(indexes)]
-    const isConcerned = ({ goal, at }: Caller) =>
-      at === undefined ? goal !== 'flush' && dropped.size > 0 : dropped.has(at)
-    for (const caller of entry.callers) if (isWhole || isConcerned(caller)) this.leave(entry, caller, error)
-    if (isWhole) this.#remove(entry)
-    else this.#withdraw(entry, indexes, 'dropped')
+  /** Removes messages whose expiry the anchor has passed. Their outcome is unknown. The entry's other messages keep their place. */
+  expire(entry: Entry, node: string, given: readonly number[]): void {
+    // With `fanout`, another link may have removed some already.
+    const indexes = this.has(entry) ? given.filter((at) => entry.isOpen(at)) : []
+    if (indexes.length === 0) return
+    const [reason, expired] = [expiryAt(node, indexes[0]), new Set(indexes)]
+    const unawaited = this.#reportUnknown(entry, indexes, reason)
+    if (!entry.hasFailed) for (const id of unawaited) this.expired.set(id, reason)
+    this.#withdraw(entry, indexes, 'expired')
+    const isEmpty = entry.open.length === 0
+    const isAffected = ({ goal, at }: Caller) => (at === undefined ? goal !== 'flush' : expired.has(at))
+    const error = outcomeUnknown(reason, idsOf([{ entry, indexes }]))
+    for (const caller of entry.callers) if (isEmpty || isAffected(caller)) this.leave(entry, caller, error)
+    if (isEmpty) this.#remove(entry)
+  }
+
+  /** Fails the calls of an entry that no node takes, and of the entries behind it. Those that may be stored stay in the queue as
+   *  unknown, because a later message must not overtake them. @param cause the refusal of the first entry. */
+  stop(entries: readonly Entry[], cause: ClientError): void {
+    const stored = entries.filter(({ mayBeStored }) => mayBeStored)
+    const ids = idsOf(stored.map((entry) => ({ entry, indexes: entry.open })))
+    const stopped = namespaceStopped(cause, ids)
+    for (const entry of entries) if (!entry.mayBeStored) this.fail(entry, stopped)
+    for (const entry of stored) {
+      const isFirst = entry === entries[0]
+      const reason = isFirst ? cause : (withOutcome(cause, {}) as ClientError)
+      this.#reportUnknown(entry, entry.open, reason)
+      // A call that no node has acknowledged gets its own refusal, which says that the messages may become final.
+      if (entry.callers.size > 0)
+        this.fail(entry, isFirst && entry.isNew ? cause : outcomeUnknown(reason, ids))
+      entry.moveTo('unknown')
+      for (const key of entry.keys) this.#stopped.set(key, (this.#stopped.get(key) ?? new Set()).add(entry))
+    }
+  }
+
+  /** Offers the unknown entries with one of these keys to every node again. So a new call fails only if they are still refused. */
+  recheck(keys: readonly OrderKey[]): void {
+    for (const key of this.#stopped.size > 0 ? keys : []) {
+      for (const entry of this.#stopped.get(key) ?? []) {
+        entry.refusals = entry.pauses = undefined
+        entry.askedAt = this.callCount - 1
+      }
+      if (this.#stopped.delete(key)) for (const reader of this.readers) reader.onResumed()
+    }
   }
 
   /** Removes the entries for which nobody waits. */
@@ -195,18 +241,17 @@ export class Queue {
   /** Makes a message findable, and lets it inherit the age of an equal one that a node may have. */
   #index(entry: Entry, at: number, id: MessageId): void {
     const earlier = this.#byId.get(id)
-    if (this.lost.size > 0) this.lost.delete(id)
+    if (this.expired.size > 0) this.expired.delete(id)
     const since = this.#failed.get(id) ?? (earlier === entry ? undefined : earlier?.since)
     if (earlier === undefined || earlier.hasFailed || this.#failed.has(id)) this.#byId.set(id, entry)
     if (since === undefined || since === Infinity) return
     this.#failed.delete(id)
-    entry.retried ??= new Map()
-    entry.retried.set(at, since)
+    entry.noteEarlierCopy(at, since)
   }
 
   #accept(entry: Entry, node: string): void {
-    if (entry.isAcknowledged) return
-    entry.isAcknowledged = true
+    if (!entry.isNew) return
+    entry.moveTo('acknowledged')
     this.progressAtMs = this.#context.now()
     const { states } = entry
     for (const at of entry.duplicates) states[at] = { ...(states[at] as MessageState), isDuplicate: true }
@@ -243,24 +288,20 @@ export class Queue {
     }
   }
 
-  /** Reports those of the messages that no caller is about to be told of. */
-  #reportLost(entry: Entry, indexes: readonly number[], why: Pick<ClientError, 'node' | 'message'>): void {
+  /** Reports the acknowledged messages for which no caller waits, unless that has been done when the entry became unknown.
+   *  @returns the ids for which no caller waits. */
+  #reportUnknown(entry: Entry, indexes: readonly number[], { node, message }: Reason): MessageId[] {
     const awaited = new Set([...entry.callers].map(({ at }) => at))
-    const untold = awaited.has(undefined) ? [] : indexes.filter((at) => !awaited.has(at))
-    const states = untold.map((at) => entry.states[at] as MessageState)
-    if (!entry.hasFailed) for (const state of states) this.lost.set(state.id, state)
-    this.#context.endpoints.reports.noteLost(
-      why.node,
-      states.map(({ id }) => id),
-      why.message,
-    )
+    const unawaited = awaited.has(undefined) ? [] : indexes.filter((at) => !awaited.has(at))
+    const ids = idsOf([{ entry, indexes: unawaited }])
+    if (entry.state === 'acknowledged') this.#context.endpoints.reports.noteUnknown(node, ids, message)
+    return ids
   }
 
   #noteFailed(entry: Entry): void {
     const { sequence } = entry.options
     entry.hasFailed = true
-    if (sequence !== undefined && !entry.isAcknowledged)
-      sequence.lastCall = Math.min(sequence.lastCall, entry.number)
+    if (sequence !== undefined && entry.isNew) sequence.lastCall = Math.min(sequence.lastCall, entry.number)
     if (entry.copies > 0) this.remember({ ids: entry.ids, since: entry.firstHeight })
     for (const [at, since] of entry.retried ?? []) this.remember({ ids: [entry.ids[at]], since })
   }
@@ -269,6 +310,7 @@ export class Queue {
     if (this.#written.delete(entry)) this.#writtenBytes -= costOf(entry)
     else if (!this.#unwritten.delete(entry)) return
     for (const id of entry.ids) this.#unindex(entry, id)
+    for (const key of this.#stopped.size > 0 ? entry.keys : []) this.#stopped.get(key)?.delete(entry)
     for (const reader of this.readers) reader.onRemoved(entry)
   }
 

@@ -113,7 +113,9 @@ export async function* sendMany(
   const callOptions = { ...options, signal: ended.signal, [sequenceKey]: sequence }
   const source = new ReadAhead(arrays, sequence, (messages) => send(messages, callOptions))
   const { calls } = source
-  const unsent = (signal: AbortSignal) => withOutcome(cancelled(node, signal), { mayBecomeFinal: false })
+  // The source's next message is not known, and it may be the retry of a failed call.
+  const unsent = (signal: AbortSignal) =>
+    withOutcome(cancelled(node, signal), { mayBecomeFinal: sender.queue.mayHaveStored() })
   /** What a retry would repeat, besides `calls`. */
   let yielded: Pick<Entry, 'ids' | 'since'>[] = []
   try {
@@ -138,7 +140,7 @@ export async function* sendMany(
     sequence.lastCall = -1
     ended.abort()
     for (const each of yielded) sender.queue.remember(each)
-    for (const { entry } of calls) if (entry?.isAcknowledged) sender.queue.remember(entry)
+    for (const { entry } of calls) if (entry?.isNew === false) sender.queue.remember(entry)
     await source.close()
   }
 }

@@ -1,5 +1,17 @@
-// A client's one way to send. Callers add an entry to the queue and wait. Nothing that they do reaches a request, so recovery
-// goes on when their time is up (protocol CL2). Only waiting callers keep the process alive.
+// The sender delivers a client's messages in order, although nodes fail (protocol O5, CL13). Its parts are:
+//
+//   queue   Holds one entry for each call of `send`, until the messages are final or have expired.
+//   link    A connection to one run of one node. Its writer posts the queue from the head, and its watcher asks what is final.
+//   lane    Keeps one link open. After any failure it opens the next, which starts at the head of the queue again.
+//   anchor  The latest final block that the client has seen. A write names it, so that no node sequences a resend twice.
+//
+// An acknowledgement has a ticket, which is a sequence number. A node's watermark says up to which ticket it has settled all.
+//
+// A message has one of three outcomes: final; never stored, if no request can have stored it; or else unknown. The sender does
+// not guess what has become of an unknown message. It stops the namespace until the message is final, has expired, or is accepted.
+//
+// Callers only add an entry and wait. Their timeouts cancel no request, so recovery goes on without them (CL2). Only waiting
+// callers keep the process alive.
 import type { MessageId } from '../../types/index.ts'
 import { timerMaxMs } from '../core/durations.ts'
 import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
@@ -14,6 +26,7 @@ import { Failures } from './failures.ts'
 import { Lane } from './lane.ts'
 import { patienceMs, type Sending } from './link.ts'
 import { Queue } from './queue.ts'
+import { expiryAt, outcomeUnknown } from './unknown-outcomes.ts'
 
 type States = readonly MessageState[]
 type Timer = ReturnType<typeof setTimeout>
@@ -57,12 +70,14 @@ export class Sender implements Sending {
     this.#failures = new Failures(this)
     const nodes = [...new Set(context.nodes)]
     const length = this.isSpread ? nodes.length : Math.min(fanout, nodes.length)
+    /** Call n goes to `fanout` consecutive lanes, starting at n modulo their number. */
+    const isAssigned = (lane: number, call: number) => (lane + length - (call % length)) % length < fanout
     const others = (at: number) => (this.isSpread ? [] : this.#lanes.filter((_, other) => other !== at))
     this.#lanes = Array.from({ length }, (_, at) => {
       return new Lane(this, {
         failures: this.#failures,
         order: [...nodes.slice(at), ...nodes.slice(0, at)],
-        wants: ({ number }) => (at + length - (number % length)) % length < fanout,
+        wants: ({ number }) => isAssigned(at, number),
         isTaken: (node) => others(at).some((lane) => lane.node === node),
         isUrgent: () => this.#callerCount > 0 && others(at).every(({ link }) => link === undefined),
       })
@@ -75,8 +90,11 @@ export class Sender implements Sending {
     const number = this.queue.callCount++
     let entry: Entry
     try {
-      if (signal?.aborted) throw withOutcome(cancelled(this.#node, signal), { mayBecomeFinal: false })
       entry = new Entry(messages, call, number)
+      if (signal?.aborted) {
+        const mayBecomeFinal = call.since !== undefined || this.queue.mayHaveStored(entry.ids)
+        throw withOutcome(cancelled(this.#node, signal), { mayBecomeFinal })
+      }
       this.queue.add(entry)
     } catch (error) {
       if (sequence !== undefined) sequence.lastCall = Math.min(sequence.lastCall, number)
@@ -93,8 +111,8 @@ export class Sender implements Sending {
 
   /** Waits for a message that a node may have from this client. Undefined if it is not in the queue, or is withdrawn. */
   async follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState | undefined> {
-    const lost = this.queue.lost.get(id as MessageId)
-    if (lost !== undefined && lost.state !== 'pending') return lost
+    const expiry = this.queue.expired.get(id as MessageId)
+    if (expiry !== undefined) throw outcomeUnknown(expiry, [id as MessageId])
     const entry = this.queue.find(id)
     if (entry === undefined || entry.copies === 0) return undefined
     const at = entry.states.findIndex((state) => state.id === id)
@@ -106,10 +124,10 @@ export class Sender implements Sending {
   async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
     const { context, queue } = this
     // The entry of a failed call is in the queue only while a node may have it.
-    const entries = queue.entries.filter(({ isAcknowledged, isOwed }) => isAcknowledged || isOwed)
-    if (entries.length === 0 && queue.lost.size === 0) return
+    const entries = queue.entries.filter(({ blocksFlush }) => blocksFlush)
+    if (entries.length === 0 && queue.expired.size === 0) return
     // Another flush may end first, and clear these.
-    const lostBefore = [...queue.lost.keys()]
+    const expiredBefore = [...queue.expired.keys()]
     const [call, startMs] = [childOf(signal), context.now()]
     // A stalled node must be replaced before the wait ends, however short `busyTimeoutMs` is.
     const idleMaxMs = Math.max(context.busyTimeoutMs, 2 * patienceMs)
@@ -122,16 +140,20 @@ export class Sender implements Sending {
     clearInterval(timer)
     call.abort()
     const failed = entries.flatMap((entry, at) => entry.idsNotFinal(results[at]?.status === 'fulfilled'))
-    const ids = [...new Set([...lostBefore, ...queue.lost.keys(), ...failed])]
-    queue.lost.clear()
+    const ids = [...new Set([...expiredBefore, ...queue.expired.keys(), ...failed])]
+    queue.expired.clear()
     if (ids.length === 0) return
     const cause = results.find((result) => result.status === 'rejected')?.reason
-    const { code = 'refused', node = this.#node, message = 'they have expired or were refused' } = cause ?? {}
-    throw new ClientError(code, `${ids.length} of the messages that were sent are not final: ${message}`, {
-      node,
-      ids,
-      cause,
-    })
+    const { code, node, message } = cause ?? outcomeUnknown(expiryAt(this.#node, undefined), ids)
+    throw new ClientError(
+      code,
+      `${ids.length} of the messages that were sent are not known to be final: ${message}`,
+      {
+        node,
+        ids,
+        cause,
+      },
+    )
   }
 
   /** Stops working for the entries that nobody waits for. */
@@ -175,8 +197,10 @@ export class Sender implements Sending {
         },
       }
       entry.callers.add(caller)
-      entry.stuckSinceMs = undefined
+      // A new caller gets a full `busyTimeoutMs`, but polling must not keep an entry from becoming unknown.
+      if (!entry.refusals || entry.lastingRefusals.length === 0) entry.stuckSinceMs = undefined
       if (call === undefined) entry.askedAt = this.queue.callCount++
+      this.queue.recheck(entry.keys)
       this.#countCaller(1)
       leaveAfter(timeoutMs)
       for (const lane of this.#lanes) lane.start({ isAwaited: call === undefined })
@@ -195,9 +219,10 @@ export class Sender implements Sending {
 
   #timeoutOf(entry: Entry): ClientError {
     const [node, cause] = [this.#node, this.#failures.causeFor(entry)]
-    const what = entry.isAcknowledged
-      ? `${node} has the messages, but they are not final yet`
-      : `the call to ${node} did not finish in time`
+    const what =
+      entry.state === 'acknowledged'
+        ? `${node} has the messages, but they are not final yet`
+        : `the call to ${node} did not finish in time`
     return new ClientError('timeout', cause === undefined ? what : `${what}: ${cause.message}`, {
       node,
       cause,

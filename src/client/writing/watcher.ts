@@ -1,11 +1,24 @@
-// A link's watcher: finds out which of the entries that the node holds are settled. It never resends. If the node has lost
-// an entry, the link ends, and the next one starts at the head of the queue.
-import { ClientError } from '../core/errors.ts'
+// A link's watcher finds out which of the node's entries are final, have expired, or were rejected. It never resends. If the
+// node has lost an entry, the link ends, and the next link starts at the head of the queue.
+import { ClientError, isPruned } from '../core/errors.ts'
 import { pollMs } from '../core/retries.ts'
-import type { Entry } from './entry.ts'
+import type { MessageState } from '../json/replies.ts'
+import { tipOf } from './anchor.ts'
+import { type Entry, idsOf, type Part } from './entry.ts'
 import type { Link } from './link.ts'
-import { lookUp, maxMessagesPerRequest, singleProofsMax, type Watermark } from './lookup.ts'
-import { confirmed, idsOf, type Part, settleAll, settleUnprovable } from './verdicts.ts'
+import {
+  isFinal,
+  isRejected,
+  type KnownState,
+  lookUp,
+  maxMessagesPerRequest,
+  rejectionOf,
+  singleProofsMax,
+  type Watermark,
+} from './lookup.ts'
+
+/** A node's states for an entry's messages, by their index. */
+type StatesByIndex = ReadonlyMap<number, KnownState>
 
 /** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
 const holdMs = 1_000
@@ -36,7 +49,7 @@ export async function watch(link: Link): Promise<undefined> {
 
 /** Asks a new link's node about the entries that callers await, which need no resend if they are final. */
 export async function askAboutAwaited(link: Link): Promise<void> {
-  const parts = partsOf(link.due, (entry) => entry.isAcknowledged && link.isAwaited(entry))
+  const parts = partsOf(link.due, (entry) => entry.state === 'acknowledged' && link.isAwaited(entry))
   if (parts.length > 0) await ask(link, parts, { isAwaited: true })
 }
 
@@ -62,10 +75,10 @@ export async function sweep(link: Link, isWatermarkLate = false): Promise<boolea
   if (watermark !== undefined && !link.isProving) await retireCovered(link, watermark)
   const isLate = wasLate || (isWatermarkLate && !isCovering)
   // If proofs are needed, the watermark only says which entries are worth asking about.
-  const doubtedUpTo = link.isProving ? settled : Math.min(settled, dropped)
+  const lookUpTo = link.isProving ? settled : Math.min(settled, dropped)
   const needsId = (entry: Entry) => {
     const ticket = link.held.get(entry) ?? 0
-    return isUnawaited(entry) && (isLate || ticket === Infinity || ticket <= doubtedUpTo)
+    return isUnawaited(entry) && (isLate || ticket === Infinity || ticket <= lookUpTo)
   }
   for (let hasMore = true; hasMore;) {
     const parts = partsOf(link.held.keys(), needsId)
@@ -109,39 +122,101 @@ function partsOf(entries: Iterable<Entry>, isWanted: (entry: Entry) => boolean):
   return parts
 }
 
-/** Looks entries up by id, and records what is settled. @returns whether anything is. */
+/** Looks entries up by id, and records the final messages. @returns whether any message has left the queue. */
 async function ask(
   link: Link,
   parts: readonly Part[],
   { isAwaited, waitMs = 0 }: { readonly isAwaited: boolean; readonly waitMs?: number },
 ): Promise<boolean> {
-  const { queue, anchor } = link.sending
+  const { queue, anchor, context } = link.sending
   const isProven = isAwaited || link.isProving
   const query = { ids: idsOf(parts), isProven, waitMs }
-  const lookup = await link
-    .ask((context) => lookUp(context, anchor, query))
-    .catch((error: unknown) => settleUnprovable(link, parts, error))
-  if (lookup === undefined) return parts.some(({ entry }) => !link.held.has(entry))
+  const lookup = await link.ask((own) => lookUp(own, anchor, query)).catch(returnIfPruned)
+  if (lookup instanceof ClientError)
+    return reconcile(
+      link,
+      parts.map(({ entry }) => entry),
+    )
   link.watermark = lookup.watermark
-  const states = await confirmed(link, parts, lookup.states)
-  let [position, hasProgress, lost] = [0, false, undefined as Entry | undefined]
+  const [rejected, missing] = [[] as Entry[], [] as Entry[]]
+  let hasProgress = false
   noteProgress(link, () => {
-    for (const part of parts) {
-      const { entry, indexes } = part
-      const own = states.slice(position, position + indexes.length)
-      position += indexes.length
-      const openCount = own.filter(({ state }) => state === 'pending' || state === 'unknown').length
-      if (link.held.has(entry) && own.some(({ state }) => state === 'unknown')) lost ??= entry
+    for (const [entry, states] of byEntry(parts, lookup.states)) {
+      const finals = finalsOf(states)
+      const others = finals.size === states.size ? [] : [...states].filter(([at]) => !finals.has(at))
+      if (others.some(([at, known]) => isRejected(known) || entry.isExpired(at, anchor.height)))
+        rejected.push(entry)
+      if (others.some(([, { state }]) => state === 'unknown')) missing.push(entry)
       // Positions without a proof must never reach a caller, who may begin to wait at any time.
-      if (openCount === own.length || (!isProven && (openCount > 0 || link.isAwaited(entry)))) continue
-      if (entry === link.held.keys().next().value && openCount > 0)
-        link.headSinceMs = link.sending.context.now()
+      if (finals.size === 0 || (!isProven && (others.length > 0 || link.isAwaited(entry)))) continue
+      if (entry === link.held.keys().next().value && others.length > 0) link.headSinceMs = context.now()
       hasProgress = true
-      settleAll({ queue, node: link.node }, [part], own)
+      queue.settle(entry, link.node, finals)
     }
   })
+  if (rejected.length > 0 && (await reconcile(link, rejected))) return true
+  const lost = missing.find((entry) => link.held.has(entry))
   if (lost !== undefined) throw lossOf(link, lost)
   return hasProgress
+}
+
+/** Decides about entries that may be stored, after a sign that they will not become final (protocol CL13). Final messages are
+ *  settled, and expired ones leave the queue as unknown. If the node rejects any other, that counts as its refusal.
+ *  @returns whether any message has left the queue. @throws ClientError if the node fails. */
+export async function reconcile(link: Link, entries: Iterable<Entry>): Promise<boolean> {
+  const { queue, anchor } = link.sending
+  // The height is read before the lookup, so that the lookup covers every block up to it.
+  const tip = tipOf(await link.ask((own) => anchor.update(own)))
+  const parts = partsOf(entries, (entry) => entry.mayBeStored && queue.has(entry))
+  if (parts.length === 0) return false
+  const query = (isProven: boolean) => link.ask((own) => lookUp(own, anchor, { ids: idsOf(parts), isProven }))
+  // A node keeps ids for longer than blocks, so it may report messages as final that it can no longer prove.
+  const proven = await query(true).catch(returnIfPruned)
+  const pruned = proven instanceof ClientError ? proven : undefined
+  const { states } = proven instanceof ClientError ? await query(false) : proven
+  if (pruned && !states.some(isFinal)) throw pruned
+  let hasProgress = false
+  noteProgress(link, () => {
+    for (const [entry, own] of byEntry(parts, states)) {
+      const openCount = entry.open.length
+      if (!pruned) queue.settle(entry, link.node, finalsOf(own))
+      const isExpired = (at: number) => entry.isExpired(at, tip.height) && own.get(at)?.state !== 'unproven'
+      queue.expire(entry, link.node, [...own.keys()].filter(isExpired))
+      hasProgress ||= entry.open.length < openCount
+      revokeIfRejected(link, entry, own, pruned)
+    }
+  })
+  return hasProgress
+}
+
+/** @param pruned the node's refusal to prove the messages that it reports as final. */
+function revokeIfRejected(link: Link, entry: Entry, states: StatesByIndex, pruned?: ClientError): void {
+  for (const [at, known] of states) {
+    if (!entry.isOpen(at) || !(isRejected(known) || isFinal(known))) continue
+    // A duplicate is older than its call. A node that has pruned its id too would sequence it again, unless the resend says so.
+    if (pruned && link.hasPruned && entry.states[at]?.isDuplicate) entry.noteEarlierCopy(at, 1)
+    link.revoke(entry, pruned ?? rejectionOf(link.node, known, at))
+  }
+}
+
+function returnIfPruned(error: unknown): ClientError {
+  if (error instanceof ClientError && isPruned(error)) return error
+  throw error
+}
+
+/** @param states in the order of the parts' messages. */
+function byEntry(parts: readonly Part[], states: readonly KnownState[]): [Entry, StatesByIndex][] {
+  let position = 0
+  return parts.map(({ entry, indexes }) => [
+    entry,
+    new Map(indexes.map((at) => [at, states[position++] as KnownState])),
+  ])
+}
+
+function finalsOf(states: StatesByIndex): Map<number, MessageState> {
+  const finals = new Map<number, MessageState>()
+  for (const [at, known] of states) if (isFinal(known)) finals.set(at, known)
+  return finals
 }
 
 /** Runs `retire`, and restarts the link's stall timer if its oldest entry has gone. */
@@ -153,11 +228,11 @@ function noteProgress(link: Link, retire: () => void): void {
   link.hasSettled = true
 }
 
-/** A resend repairs a single loss. Once every node has had two chances, callers should not wait for more. */
+/** A resend repairs a single loss. After two losses per node, the error is no longer transient, so the waiting calls fail. */
 function lossOf({ node, sending }: Link, entry: Entry): ClientError {
-  const isHopeless = ++entry.lossCount >= 2 * sending.context.nodes.length
+  const isRepeated = ++entry.lossCount >= 2 * sending.context.nodes.length
   return new ClientError(
-    isHopeless ? 'refused' : 'busy',
+    isRepeated ? 'refused' : 'busy',
     `${node} has lost messages that it had acknowledged`,
     { node },
   )

@@ -17,11 +17,10 @@ import { pollMs } from '../core/retries.ts'
 import { childOf } from '../core/signals.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { MessageState } from '../json/replies.ts'
-import type { Entry } from './entry.ts'
+import { type Entry, idsOf, type Part } from './entry.ts'
 import { isAfterFailure, type Link, patienceMs, requestBytesMax, shakeHands } from './link.ts'
 import { lookUp, watermarkOf } from './lookup.ts'
 import { onRefusal } from './refusals.ts'
-import { idsOf, type Part } from './verdicts.ts'
 
 /** After this time without traffic, the anchor is too old to say how old a new message is. */
 const idleMs = 10_000
@@ -35,7 +34,7 @@ export async function write(link: Link): Promise<Leaving | undefined> {
   while (!link.signal.aborted) {
     if (link.due.size === 0) link.requestBytes = requestBytesMax
     if (link.held.size === 0 && link.due.size > 0) {
-      if (link.isDoubted) return 'refused'
+      if (link.hasUnprovenRejection) return 'refused'
       if (context.now() - link.activeAtMs > idleMs) return 'stale'
     }
     const { entries, resumeAtMs } = link.nextRequest()
@@ -85,8 +84,7 @@ async function yieldToCallers(): Promise<void> {
  *  @returns whether it has done so for one of `entries`. */
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
   const { node, isAtTip, sending } = link
-  const needsVerdict = ({ isAcknowledged, hasFailed, plain }: Entry) =>
-    !isAcknowledged && !hasFailed && plain.length > 0
+  const needsVerdict = ({ isNew, hasFailed, plain }: Entry) => isNew && !hasFailed && plain.length > 0
   if (isAtTip || !sending.queue.refusesRepeats || !entries.some(needsVerdict)) return false
   const sentence = `${node} may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; use another node, or set repeatsAreRetries`
   const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
@@ -128,8 +126,8 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
     since = Math.min(since, entry.since)
     for (const at of indexes) texts.push(entry.textOf(at))
   }
-  const { options, isAcknowledged } = (parts[0] as Part).entry
-  const readReceipt = isAcknowledged ? undefined : options.readReceipt
+  const { options, isNew } = (parts[0] as Part).entry
+  const readReceipt = isNew ? options.readReceipt : undefined
   const path = `/v1/messages?${options.isGroup ? 'group=true&' : ''}${readReceipt ? 'receipt=true&' : ''}since=${since}`
   let outcome: { readonly mayBeStored: boolean } | undefined = { mayBeStored: true }
   try {
@@ -141,7 +139,7 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
     // The client has not seen the response to the proxy's earlier attempt.
     if (reply.isRepeated) for (const { entry } of parts) entry.copies += 1
     if (reply.status >= 300) {
-      outcome = { mayBeStored: reply.nodeId !== link.nodeId || !isStoringNothing(reply) }
+      outcome = { mayBeStored: mayHaveStored(link, reply) }
       return reply
     }
     readReceipt?.(reply)
@@ -158,11 +156,13 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
   }
 }
 
-/** A node may have stored a part before any other 503, and all before a 408. */
-function isStoringNothing({ status, body }: Reply): boolean {
+/** A proxy may have tried the link's node before it sent its own error, or another node's. A size limit is the exception,
+ *  because it applies to every attempt. The node itself may have stored a part before a 503, and all before a 408. */
+function mayHaveStored(link: Link, { nodeId, status, body }: Reply): boolean {
+  if (nodeId !== link.nodeId) return status !== 413
   const isRefusal = status >= 400 && status < 500 && status !== 408
   const isUnready = problemOf(body).code === 'no-validator' && !isDiskStalled({ body })
-  return isRefusal || isUnready || Object(body).nothingStored === true
+  return !(isRefusal || isUnready || Object(body).nothingStored === true)
 }
 
 /** Checks that the response acknowledges the ids that were sent, because a cache or a proxy may repeat an earlier response.
@@ -200,8 +200,8 @@ async function findEarlierCopies(
   parts: readonly Part[],
   { listed, minHeight }: { readonly listed: readonly number[][]; readonly minHeight: number },
 ): Promise<void> {
-  const isAmbiguous = ({ isAcknowledged, copies, retried, firstHeight }: Entry) =>
-    !isAcknowledged && (copies > 1 || retried !== undefined) && minHeight < firstHeight
+  const isAmbiguous = ({ isNew, copies, retried, firstHeight }: Entry) =>
+    isNew && (copies > 1 || retried !== undefined) && minHeight < firstHeight
   const asked = parts.flatMap(({ entry }, at) =>
     listed[at]?.length && isAmbiguous(entry) ? { entry, indexes: listed[at] } : [],
   )
@@ -221,9 +221,12 @@ function onAcknowledged(link: Link, parts: readonly Part[], reply: Reply, listed
   link.watermark = watermarkOf(reply)
   for (const [at, { entry }] of parts.entries()) {
     entry.endAcknowledged(listed[at] ?? [])
-    if (!entry.revokedBy?.has(link.node)) entry.stuckSinceMs = undefined
+    if (!entry.revokedBy?.has(link.node)) {
+      entry.stuckSinceMs = undefined
+      if (entry.state === 'unknown') entry.moveTo('acknowledged')
+    }
     entry.refusals?.delete(link.node)
-    if (anchor.sets !== undefined && !entry.isAcknowledged && entry.repeats.length > 0) link.isDoubted = true
+    if (anchor.sets !== undefined && entry.isNew && entry.repeats.length > 0) link.hasUnprovenRejection = true
     if (link.due.delete(entry)) link.held.set(entry, reply.ticket ?? Infinity)
     if (link.isAwaited(entry)) link.watcherBell.ring()
   }

@@ -106,8 +106,9 @@ test('a node says what became of each message: pending, then final, expired or r
   await settled()
   assert.equal(await alone.message('00'.repeat(32)), undefined)
   // The node refuses messages that can no longer become final.
-  await assert.rejects(alone.send([evidenceOf(network, trust.genesis.hash, ['e', 'f'])]), { status: 422 })
-  await assert.rejects(alone.send([{ ...text('past'), expiresAt: finalHeight }]), { status: 422 })
+  const fresh = new Client({ nodes: [first] })
+  await assert.rejects(fresh.send([evidenceOf(network, trust.genesis.hash, ['e', 'f'])]), { status: 422 })
+  await assert.rejects(fresh.send([{ ...text('past'), expiresAt: finalHeight }]), { status: 422 })
 
   const reply = await fetch(`${first}/v1/messages?receipt=true&wait=final`, {
     method: 'POST',

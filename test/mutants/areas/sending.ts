@@ -25,8 +25,8 @@ export default [
     name: 'denial-hides-quota',
     patch: {
       file: 'client/writing/failures.ts',
-      from: 'obstacleOf(errors))',
-      to: 'mostInformative(errors))',
+      from: 'error instanceof OverQuota)\n      .sort',
+      to: 'error instanceof OverQuota && errors.length === 1)\n      .sort',
     },
     killedBy: 'sendMany waits for the quota for a resend',
   },
@@ -41,7 +41,7 @@ export default [
   },
   {
     name: 'call-overtakes-paused-one',
-    patch: { file: 'client/writing/link.ts', from: 'for (const key of entry.keys) blocked.add(key)', to: '' },
+    patch: { file: 'client/writing/link.ts', from: 'firstBlocked(key) < entry.number', to: 'false' },
     killedBy: 'a call does not overtake a paused one of its namespace',
   },
   {
@@ -125,9 +125,28 @@ export default [
     name: 'close-does-not-wait',
     patch: {
       file: 'client/writing/sender.ts',
-      from: 'if (entries.length === 0 && queue.lost.size === 0) return',
+      from: 'if (entries.length === 0 && queue.expired.size === 0) return',
       to: 'return',
     },
     killedBy: 'close waits until what was sent is final',
+  },
+  {
+    name: 'aborted-retry-denies-stored-message',
+    patch: { file: 'client/writing/sender.ts', from: 'this.queue.mayHaveStored(entry.ids)', to: 'false' },
+    killedBy: 'an aborted retry says that its message may become final',
+  },
+  {
+    name: 'each-call-scans-the-queue',
+    patch: {
+      file: 'client/writing/link.ts',
+      from: 'this.#scan?.candidates.add(entry)',
+      to: 'this.#scan = undefined',
+    },
+    killedBy: 'a call behind a paused one costs no pass',
+  },
+  {
+    name: 'unknown-message-is-overtaken',
+    patch: { file: 'client/writing/queue.ts', from: "entry.moveTo('unknown')", to: 'this.#remove(entry)' },
+    killedBy: 'a message that no node has acknowledged stops its namespace too',
   },
 ] satisfies Mutant[]

@@ -271,7 +271,11 @@ test('waits until a message is final, at whichever node knows it', async () => {
   await assert.rejects(nobody.client.wait('x'), { code: 'refused' })
   for (const state of ['expired', 'refused']) {
     const ended = clientOf(() => json(200, { id: 'x', state, reason: 'why' }))
-    assert.deepEqual(await ended.client.wait('x'), { id: 'x', state, reason: 'why' })
+    await assert.rejects(ended.client.wait('x'), {
+      code: 'outcome-unknown',
+      mayBecomeFinal: true,
+      message: /why/,
+    })
   }
 })
 

@@ -1,6 +1,7 @@
 // Clients in a chain with eras: a message can stand in several blocks, and some nodes have pruned old ones.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { abandonSends } from '../../../src/client/client.ts'
 import { Client, isPruned, NamespaceSequencer, VerifiedClient } from '../../../src/client/index.ts'
 import type { ClientError, ClientOptions } from '../../../src/client/index.ts'
 import { LightClient } from '../../../src/client/consumer/index.ts'
@@ -143,7 +144,7 @@ test('every method gets from the next node what one has pruned, and says so if n
     await assert.rejects(ask, (error: ClientError) => isPruned(error), String(ask))
 })
 
-test('a request that is too old to repeat fails no call that waits behind it', async () => {
+test('a request that is too old to repeat fails the calls behind it, and none of another namespace', async () => {
   let finalHeight = 10
   const respond = async (url: string, { body }) => {
     const { pathname, searchParams } = new URL(url)
@@ -159,5 +160,11 @@ test('a request that is too old to repeat fails no call that waits behind it', a
   const client = new Client({ nodes: ['http://a', 'http://b'], fetch: respond })
   const old = client.send([{ namespace: 'a', data: Buffer.from('old') }], { isGroup: true })
   const later = client.send({ namespace: 'a', data: Buffer.from('new') })
-  await Promise.all([assert.rejects(old, { status: 410, mayBecomeFinal: true }), assert.doesNotReject(later)])
+  const other = client.send({ namespace: 'b', data: Buffer.from('new') })
+  await Promise.all([
+    assert.rejects(old, { status: 410, mayBecomeFinal: true }),
+    assert.rejects(later, { code: 'outcome-unknown', mayBecomeFinal: false }),
+    assert.doesNotReject(other),
+  ])
+  abandonSends(client)
 })

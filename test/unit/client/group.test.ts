@@ -45,7 +45,6 @@ test('a wait for a group succeeds only if its messages are final next to each ot
     return client.send(messages, { isGroup, wait: 'final' })
   }
   assert.equal((await sendWith({ height: 5, index: 2 })).length, 2)
-  assert.equal((await sendWith({ state: 'expired' }))[1].state, 'expired')
   const split = { code: 'refused', problemCode: 'not-a-group', ids, mayBecomeFinal: true }
   for (const [height, index] of [
     [4, 2],

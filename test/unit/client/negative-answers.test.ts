@@ -181,13 +181,13 @@ test("a wait does not take another message's state from a cache for its own", as
       if (pathname !== '/v1/messages/states') return Response.json({ ids: ['own'] })
       const state =
         hostname === 'own'
-          ? { id: 'own', state: 'expired' }
+          ? { id: 'own', state: 'final', height: 2, index: 7 }
           : { id: early, state: 'final', height: 1, index: 0 }
       return Response.json({ messages: [state] })
     },
   })
   assert.deepEqual(await client.send({ data: Uint8Array.of(1) }, { wait: true }), [
-    { id: 'own', state: 'expired' },
+    { id: 'own', state: 'final', height: 2, index: 7 },
   ])
 })
 

@@ -131,7 +131,7 @@ test('acknowledged messages keep their order through any failures, whichever nod
 })
 
 function assertUnavailable(error: { code: string; status?: number }): void {
-  if (error.status !== 403) assert.match(error.code, /^(unreachable|busy)$/, String(error))
+  if (error.status !== 403) assert.match(error.code, /^(unreachable|busy|outcome-unknown)$/, String(error))
 }
 
 test('a call to several nodes at once fails in time, although each answers its handshake again', async () => {

@@ -250,34 +250,13 @@ test("an error has the node's code, and the index of the message in its own call
 test('a message that expires during the wait is named by its index', async (t) => {
   const { node, options } = await aNetwork(t)
   const diseq = await connect({ ...options, trust: undefined })
-  const messages = [bid, { ...bid, timestamp: 1 }]
+  const messages = [bid, { ...bid, expiresAt: 1 }]
   const [, { id }] = await diseq.send(messages)
   const sending = diseq.send(messages, { wait: 'final' })
   await waitFor('the second request', () => node.submissions.length === 2)
   node.expire(id, 'too late')
-  node.finalise()
-  await assert.rejects(sending, { name: 'NotSequencedError', state: 'expired', id, index: 1 })
-})
-
-test('a NotSequencedError says whether other messages of its call may be final', async (t) => {
-  for (const [method, states, mayBecomeFinal] of [
-    ['send', ['expired'], false],
-    ['send', ['expired', 'expired'], false],
-    ['send', ['expired', 'final'], true],
-    ['sendMany', ['expired'], false],
-    ['sendMany', ['final', 'expired'], true],
-    ['sendMany', ['expired', 'final'], true],
-  ] as const) {
-    const { node, options } = await aNetwork(t)
-    const diseq = await connect({ ...options, trust: undefined })
-    const messages = states.map((_, timestamp) => ({ ...bid, timestamp }))
-    const sent = await diseq.send(messages)
-    const sending = diseq[method](messages, { wait: 'final' })
-    await waitFor('the second request', () => node.submissions.length >= 2)
-    for (const [at, { id }] of sent.entries()) if (states[at] === 'expired') node.expire(id, 'too late')
-    node.finalise()
-    await assert.rejects(sending, { name: 'NotSequencedError', mayBecomeFinal }, `${method}: ${states}`)
-  }
+  await node.makeBlock()
+  await assert.rejects(sending, { code: 'outcome-unknown', mayBecomeFinal: true, index: 1 })
 })
 
 test("an expiry counts from the chain's height while a node behind a load balancer catches up", async (t) => {

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Client, ClientError } from '../../../src/client/index.ts'
+import { abandonSends } from '../../../src/client/client.ts'
+import { Client } from '../../../src/client/index.ts'
 import { Entry } from '../../../src/client/writing/entry.ts'
+import { Link } from '../../../src/client/writing/link.ts'
 import { callOptionsOf } from '../../../src/client/writing/options.ts'
 import { Queue } from '../../../src/client/writing/queue.ts'
 import { fc } from '../../support/fast-check.ts'
@@ -261,6 +263,43 @@ test('sendMany waits for the quota for a resend, although another node denies ac
   node.slow.clear()
 })
 
+test('an aborted retry says that its message may become final, if the failed call may have stored it', async () => {
+  const { node, client } = aNode({ busyTimeoutMs: 0 })
+  const signal = AbortSignal.abort()
+  const retries = () => [
+    client.send(message(1), { signal }),
+    client.sendMany([[message(1)]], { signal }).next(),
+  ]
+  const mayBecomeFinal = async () =>
+    (await Promise.allSettled(retries())).map(({ reason }) => reason.mayBecomeFinal)
+  assert.deepEqual(await mayBecomeFinal(), [false, false])
+  node.fault = () => problem(500, 'internal')
+  await assert.rejects(client.send(message(1)), { mayBecomeFinal: true })
+  assert.deepEqual(await mayBecomeFinal(), [true, true])
+  await assert.rejects(client.send(message(2), { signal }), { mayBecomeFinal: false })
+  abandonSends(client)
+})
+
+test('a call behind a paused one costs no pass over the waiting calls', () => {
+  const context = { nodes: ['a'], now: () => 0 }
+  const queue = new Queue(context, { repeatsAreRetries: false })
+  const link = new Link({ context, queue }, { node: 'a' }, { wants: () => true })
+  let visits = 0
+  const add = (namespace) => {
+    const number = queue.callCount++
+    const entry = new Entry([message(number, namespace)], callOptionsOf({}), number)
+    queue.add(entry)
+    return entry
+  }
+  add('busy').pauses = { get: () => ++visits && 1_000 }
+  for (let count = 0; count < 100; count++) {
+    add('busy')
+    assert.deepEqual(link.nextRequest(), { entries: [], resumeAtMs: 1_000 })
+  }
+  const other = add('other')
+  assert.deepEqual([link.nextRequest().entries, visits], [[other], 1])
+})
+
 test('an empty group does not end sendMany', async () => {
   const { client } = aNode()
   const groups = [[message(0)], [message(1)], [], [message(2)]]
@@ -343,16 +382,16 @@ test('sendMany closes its source when it ends early, and does not wait for one t
   assert.equal(closed.at(-1), 'slow')
 })
 
-test("if two links give up the same message, it is reported once, and the call's other message stays", () => {
+test("if two links find the same message expired, it is reported once, and the call's other message stays", () => {
   const reported = []
-  const reports = { noteLost: (_node, ids) => reported.push(...ids) }
+  const reports = { noteUnknown: (_node, ids) => reported.push(...ids) }
   const queue = new Queue(
     { nodes: ['a'], now: () => 0, endpoints: { reports } },
     { repeatsAreRetries: false },
   )
   const entry = new Entry([message(1), message(2)], callOptionsOf({}), 0)
   queue.add(entry)
-  entry.isAcknowledged = true
-  for (const node of ['a', 'b']) queue.drop(entry, new ClientError('refused', 'expired', { node }), [0])
+  entry.moveTo('acknowledged')
+  for (const node of ['a', 'b']) queue.expire(entry, node, [0])
   assert.deepEqual([reported, queue.has(entry), entry.toSend], [[entry.ids[0]], true, [1]])
 })

@@ -256,14 +256,16 @@ test('a signed bid that is repeated while it is pending is the same message, als
   assert.equal(new Set([...first, ...(await idsOf('136')), ...(await idsOf('--unique', '135'))]).size, 4)
 })
 
-test('send --seller prints what the proof shows, whatever the node claims', async (t) => {
+test('send --seller prints what the proof shows, and takes no claim of the node for a result', async (t) => {
   const { auction, bob, send } = await commandFor(t)
   const { world } = auction
-  for (const claim of [{ state: 'final', height: 1, index: 77 }, { state: 'expired' }] as const) {
-    world.node.messageStates = async (ids) => ids.map(() => claim)
-    const { code, out } = await send('--sign', bob, '--unique')
-    assert.deepEqual([code, out.slice(65)], [0, `${world.blocks.length} 0\n`])
-  }
+  world.node.messageStates = async (ids) => ids.map(() => ({ state: 'final', height: 1, index: 77 }))
+  const { code, out } = await send('--sign', bob, '--unique')
+  assert.deepEqual([code, out.slice(65)], [0, `${world.blocks.length} 0\n`])
+  world.node.messageStates = async (ids) => ids.map(() => ({ state: 'expired' }))
+  const rejected = await send('--sign', bob, '--unique')
+  assert.deepEqual([rejected.code, rejected.out.trim()], [1, ''])
+  assert.match(rejected.err, /outcome is unknown.*diseq proof ID": [\da-f]{64}/)
 })
 
 test('send --seller fails if its node drops the bid, and claims an unknown state or the id of another bid', async (t) => {

@@ -21,8 +21,8 @@ export class RetryingClient extends Client {
         this.failure === undefined ? options : { ...options, isFinalAwaited: false },
       )
     } catch (error) {
-      if (!(error instanceof ClientError) || error.ids === undefined || error.code === 'duplicate')
-        throw error
+      if (!(error instanceof ClientError) || error.ids === undefined) throw error
+      if (error.code === 'duplicate' || error.code === 'outcome-unknown') throw error
       this.failure ??= error
       return error.ids.map((id) => ({ id, state: 'pending' }))
     }

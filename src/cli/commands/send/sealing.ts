@@ -193,7 +193,7 @@ class Sealing {
 
   /** Replaces what a node claims about the next sealed message with what its proof shows, and explains why the message
    *  does not count if it does not. Call it for each message, in order.
-   *  @throws Failure if there is no proof, although the node reports neither a pending nor a lost message. */
+   *  @throws Failure if there is no proof, although the node reports the message as final. */
   async check(
     claimed: MessageState,
   ): Promise<{ state: MessageState; placement?: string; problem?: string | undefined }> {
@@ -205,10 +205,7 @@ class Sealing {
         `message ${id} may count, so check it with "diseq proof" before you send it again: ${formatText(error.message)}`,
       )
     })
-    if (proven === undefined) {
-      if (claimed.state === 'expired' || claimed.state === 'refused') return { state: { ...claimed, id } }
-      throw new Failure(`no node proves that message ${id} is final`)
-    }
+    if (proven === undefined) throw new Failure(`no node proves that message ${id} is final`)
     const rejection = rejectionOf(this.#client.trust, this.#terms, proven)
     return {
       state: { ...claimed, id, state: 'final', height: proven.block.header.height, index: proven.index },

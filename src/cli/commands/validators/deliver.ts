@@ -1,4 +1,5 @@
 // Submits a change request with its signatures, and waits until it takes effect.
+import { abandonSends } from '../../../client/client.ts'
 import { sleep } from '../../../client/core/signals.ts'
 import { Client, ClientError } from '../../../client/index.ts'
 import {
@@ -178,6 +179,11 @@ async function untilTaken(options: {
         waitTimeoutMs: takenMaxMs,
       })
       .catch(async (error: unknown) => {
+        if (error instanceof ClientError && error.code === 'outcome-unknown') {
+          // A request can be applied only once, so it is safe to send it again. The old copy must not stop the new one.
+          abandonSends(own.client)
+          return []
+        }
         // A node refuses a request that another operator's submission has just applied or superseded.
         if (error instanceof ClientError && error.code === 'refused')
           await requireStillPossible(path, file, own, terminal)

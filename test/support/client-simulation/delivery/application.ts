@@ -46,13 +46,20 @@ export interface Parcel {
   acknowledgedAtMs?: number
 }
 
+/** Whether a call has failed because the outcome of earlier messages is unknown. */
+export function isStopped(error: ClientError | undefined): boolean {
+  return error?.code === 'outcome-unknown' && error.cause !== undefined
+}
+
 export class Application {
   readonly plan: ApplicationPlan
   readonly program: Program
   /** By name, in the order of their first calls. */
   readonly parcels = new Map<string, Parcel>()
-  /** The ids that the client has given up on, and passed to `onFailure`. */
+  /** The ids whose outcome the client has called unknown, in an error or to `onFailure`. */
   readonly reported = new Set<string>()
+  /** The ids that were not final when the application closed their connection. Only these may be overtaken. */
+  readonly abandoned = new Set<string>()
   #client: Client
   readonly #closed: Client[] = []
   readonly #options: ClientOptions
@@ -106,25 +113,35 @@ export class Application {
     }
     parcel.outcomes.push(outcome)
     // A call that waits for a message is told instead of `onFailure`.
-    if (outcome.error?.status === 410) for (const id of outcome.error.ids ?? []) this.reported.add(id)
-    if (/was rolled back/.test(outcome.error?.message ?? '') && connection === this.#connection)
-      await this.#reconnect(outcome.error as ClientError)
+    if (outcome.error?.code === 'outcome-unknown')
+      for (const id of outcome.error.ids ?? []) this.reported.add(id)
+    if (connection === this.#connection && this.#mustReconnect(outcome.error)) await this.#reconnect()
     return outcome
   }
 
-  /** A rollback stops a connection. As the manual says, the application closes it, which names what is not final, and
-   *  opens another. Without a rollback, the nodes were only behind. */
-  async #reconnect({ code, message }: ClientError): Promise<void> {
-    if (this.#chain.abandoned.atMs < 0) {
-      if (code === 'other-chain') this.program.violate('rollback', `there was none, but: ${message}`)
-      return
-    }
+  /** A rollback stops a connection, and an unknown outcome stops its namespace. */
+  #mustReconnect(error: ClientError | undefined): boolean {
+    // The calls that are still running must end by themselves.
+    if (isStopped(error)) return this.program.openCalls.length === 0
+    if (error === undefined || !error.message.includes('was rolled back')) return false
+    if (this.#chain.abandoned.atMs >= 0) return true
+    // Without a rollback, the nodes were only behind.
+    if (error.code === 'other-chain')
+      this.program.violate('rollback', `there was none, but: ${error.message}`)
+    return false
+  }
+
+  /** As the manual says, the application closes the connection, which names what is not final, and opens another. */
+  async #reconnect(): Promise<void> {
     const client = this.#client
     this.#closed.push(client)
     this.#client = new Client(this.#options)
     this.#connection += 1
     const error = await this.program.call('flush', () => client.flush({ timeoutMs: 0 }))
-    for (const id of (error as ClientError | undefined)?.ids ?? []) this.reported.add(id)
+    for (const id of (error as ClientError | undefined)?.ids ?? []) {
+      this.reported.add(id)
+      this.abandoned.add(id)
+    }
     abandonSends(client)
   }
 

@@ -1,6 +1,7 @@
 // Checks what an application was told against the chain, once every node has caught up and no message is pending.
+import type { ClientError } from '../../../../src/index.ts'
 import type { Chain, Entry } from '../chain.ts'
-import type { Application, Outcome, Parcel } from './application.ts'
+import { type Application, isStopped, type Outcome, type Parcel } from './application.ts'
 import type { Post, Witness } from './witness.ts'
 
 /** All that is known of one message. */
@@ -34,6 +35,7 @@ const checks: Record<string, Check> = {
   position,
   expiry,
   refusal,
+  unknown,
   absence,
   delivery,
   acknowledgement,
@@ -111,8 +113,8 @@ function silentRepeat({ sends, posts }: Fate, { application }: Evidence): string
   return isSilent && !sends.some(hasFailed) ? 'and a later call with it has succeeded' : undefined
 }
 
-function hasFailed({ error, states }: Outcome): boolean {
-  return error === undefined ? states.some((each) => each?.state === 'expired') : error.code !== 'duplicate'
+function hasFailed({ error }: Outcome): boolean {
+  return error !== undefined && error.code !== 'duplicate'
 }
 
 function position({ parcel, at, text, copies }: Fate, { chain }: Evidence): string | undefined {
@@ -157,6 +159,23 @@ function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): stri
   })
   const verdict = wrong?.error?.message ?? wrong?.states[at]?.state
   return wrong && `and was valid when a ${wrong.kind} at height ${wrong.end.height} ended with: ${verdict}`
+}
+
+/** A send or a wait never says that a message is lost. It may call the outcome unknown, but the nodes here are honest, so that
+ *  takes a passed expiry or a pruned block, and always the latter if the message is final (protocol CL13). */
+function unknown({ parcel, at, copies }: Fate, { chain }: Evidence): string | undefined {
+  const wrong = parcel.outcomes.find(({ kind, states, error, end }) => {
+    if (error === undefined)
+      return kind !== 'message' && ['expired', 'refused'].includes(states[at]?.state ?? '')
+    if (error.code !== 'outcome-unknown') return false
+    const cause = isStopped(error) ? (error.cause as ClientError) : error
+    if (cause.status === 410) return false
+    if (isStopped(error)) return true
+    const mayBePruned = copies[0] !== undefined && end.height - copies[0].height >= chain.eraBlocks
+    return end.height < parcel.expiresAt || (copies.length > 0 && !mayBePruned)
+  })
+  const verdict = wrong?.error?.message ?? wrong?.states[at]?.state
+  return wrong && `but a ${wrong.kind} at height ${wrong.end.height} ended with: ${verdict}`
 }
 
 /** A node that knows it is behind cannot say that the chain lacks a message. Nor can one without validators end a wait. */
@@ -207,11 +226,11 @@ function acknowledgement({ posts, copies }: Fate, { chain }: Evidence): string |
   )
 }
 
-/** Before a client gives a node a later message, it resends or reports each that may still become final (protocol O5).
+/** Before a client gives a node a later message, it resends each that may still become final (protocol O5).
  *  That includes the node that has acknowledged it, once that has replaced its database. */
 function resend(fate: Fate, { application, chain, fates }: Evidence): string | undefined {
   const { acknowledgedAtMs = Infinity, expiresAt } = fate.parcel
-  if (application.plan.isSpread || isReported(fate, application)) return undefined
+  if (application.plan.isSpread || isAbandoned(fate, application)) return undefined
   const isHeldBy = ({ node, atMs }: Post) =>
     fate.posts.some(
       (post) =>
@@ -225,7 +244,7 @@ function resend(fate: Fate, { application, chain, fates }: Evidence): string | u
   const later = fates
     .flatMap(({ parcel, posts }) => (parcel.sentAtMs > acknowledgedAtMs ? posts : []))
     .find((post) => isAccepted(post) && isOpenAt(post) && !isHeldBy(post) && isLostAt(post))
-  return later && `and was neither resent nor reported before node${later.node} got ${later.text}`
+  return later && `and was not resent before node${later.node} got ${later.text}`
 }
 
 function order(fate: Fate, { application, chain, fates }: Evidence): string | undefined {
@@ -233,7 +252,7 @@ function order(fate: Fate, { application, chain, fates }: Evidence): string | un
     parcel: { acknowledgedAtMs = Infinity },
     copies: [first],
   } = fate
-  if (application.plan.isSpread || first === undefined || isReported(fate, application)) return undefined
+  if (application.plan.isSpread || first === undefined || isAbandoned(fate, application)) return undefined
   const ahead = fates.find(
     ({ parcel, copies: [other] }) =>
       parcel.sentAtMs > acknowledgedAtMs &&
@@ -273,6 +292,6 @@ function isResetAfter(post: Post, { resets }: Chain, untilMs = Infinity): boolea
   return resets.some(({ node, atMs }) => node === post.node && atMs >= post.atMs && atMs <= untilMs)
 }
 
-function isReported({ id }: Fate, { reported }: Application): boolean {
-  return reported.has(id)
+function isAbandoned({ id }: Fate, { abandoned }: Application): boolean {
+  return abandoned.has(id)
 }

@@ -63,7 +63,8 @@ function statusesOf({ hosts }: World): string {
   return statuses.join('')
 }
 
-/** Nothing that a client has been through may keep it from sending. Each attempt may meet a dead connection. */
+/** Nothing that an application has been through may keep it from sending. An attempt may meet a dead connection, or a stopped
+ *  namespace, after which it connects again. */
 async function sendLast(application: Application, { world }: Run): Promise<void> {
   const step = {
     kind: 'send',
@@ -76,7 +77,7 @@ async function sendLast(application: Application, { world }: Run): Promise<void>
   application.program.violate('progress', `cannot send after the faults${statusesOf(world)}`)
 }
 
-/** An application that waits for an acknowledged message learns that it is final or has expired, or gets a report of it. */
+/** An application that waits for an acknowledged message learns that it is final, or that its outcome is unknown. */
 async function awaitMissing(application: Application, { world: { chain } }: Run): Promise<void> {
   const parcels = [...application.parcels.values()].filter((parcel) => !isUndone(parcel, chain))
   for (const { name, messages, acknowledgedAtMs, expiresAt } of parcels)
@@ -87,7 +88,7 @@ async function awaitMissing(application: Application, { world: { chain } }: Run)
         !chain.log.some((each) => each.text === text)
       if (!isMissing()) continue
       const { error } = await application.take({ kind: 'wait', name, index, timeoutMs: waitMaxMs })
-      if (isMissing() && error?.status !== 410)
+      if (isMissing())
         application.program.violate(
           'lost',
           `${text} is neither final nor reported; its wait ended with: ${error?.message}`,

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { connect, NotSequencedError, senderOfKey, verifyProof } from '../../../../src/index.ts'
+import { connect, senderOfKey, verifyProof } from '../../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
 import { ann, freezing, logChain } from '../../../support/consuming.ts'
 import { provenChain } from '../../../support/proven-chain.ts'
@@ -92,7 +92,7 @@ test('a connection signs with its key file, and reads with a file of senders', a
   )
 })
 
-test('send and wait throw if a message can no longer become final', async () => {
+test('send and wait call the outcome of an expired message unknown', async () => {
   const { diseq, node } = await aNetwork({ repeatsAreRetries: true })
   node.isHalted = true
   const late = { ...entry('late'), timestamp: 1, expiresAt: 1 }
@@ -102,10 +102,7 @@ test('send and wait throw if a message can no longer become final', async () => 
   await node.chain.builder.addBlock({ messages: [] })
   node.expire(id, 'too late')
   for (const call of [() => sending, () => diseq.wait(id)])
-    await assert.rejects(call, (error) => {
-      assert.deepEqual([error.id, error.state, error.mayBecomeFinal], [id, 'expired', false])
-      return error instanceof NotSequencedError
-    })
+    await assert.rejects(call, { code: 'outcome-unknown', ids: [id], mayBecomeFinal: true })
 })
 
 test('closing ends running and later calls, and only an endless consumer ends without an error', async () => {

@@ -242,7 +242,7 @@ test('close throws for a message that has expired in the background, unless a wa
     await node.chain.builder.addBlock({ messages: [] })
     node.expire(id, 'too late')
     await waitFor('the report', () => reported.includes(id))
-    if (isTold) await assert.rejects(diseq.wait(id), { name: 'NotSequencedError' })
+    if (isTold) await assert.rejects(diseq.wait(id), { code: 'outcome-unknown' })
     assert.deepEqual(await diseq.close().catch(({ ids }) => ids), isTold ? undefined : [id])
   }
 })

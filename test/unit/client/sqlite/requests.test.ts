@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
-import { type Entry, NotSequencedError } from '../../../../src/client/connect/index.ts'
+import type { Entry } from '../../../../src/client/connect/index.ts'
 import { ClientError } from '../../../../src/client/index.ts'
 import { hashOfKey } from '../../../../src/client/sqlite/keys.ts'
 import { encodeKeyedContent } from '../../../../src/codec/index.ts'
@@ -142,7 +142,7 @@ test('a request is signed again when the replica passes its last block, unless i
   const { replica, submit, atTip } = start(t, log)
   const verdicts = [
     new ClientError('refused', 'expired', { node: 'node', status: 422 }),
-    new NotSequencedError({ id: 'id', state: 'expired' }),
+    new ClientError('outcome-unknown', 'expired', { node: 'node', problemCode: 'expired' }),
   ]
   const deliver = log.onSend
   log.onSend = () => Promise.reject(verdicts[log.sent.length % 2])
