@@ -11,7 +11,9 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   'diseq testnet': ['diseq testnet --output network --validators 4'],
   'diseq send': [send, "echo 'order 18' | diseq send --namespace orders -"],
   'diseq import': [
+    'diseq import orders.csv --dry-run',
     'diseq import orders.csv --namespace orders',
+    'diseq import dump.out --format tsv --columns id,item,amount --namespace orders',
     'diseq import orders.jsonl --namespace orders --sign anna.key --genesis genesis.json',
   ],
   'diseq sender-key': ['diseq sender-key anna.key'],

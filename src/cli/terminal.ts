@@ -1,6 +1,7 @@
 // A command's interface to standard I/O, the environment and signals. Tests substitute their own.
 import { fstatSync, fsyncSync } from 'node:fs'
 import { constants } from 'node:os'
+import { isatty } from 'node:tty'
 import { UsageError } from './errors.ts'
 import { endsWithinLine, writeWhole } from './output-file.ts'
 import { watchReader } from './reader-watch.ts'
@@ -23,6 +24,8 @@ export interface Terminal {
   readonly columns?: number | undefined
   /** Whether another program reads standard output, and may fail before it has handled the lines that it has accepted. */
   readonly isPiped?: boolean
+  /** Whether standard input and standard error are both terminals, so that a person can answer a question. */
+  readonly isInteractive?: boolean
   /** Standard input. */
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
@@ -100,6 +103,7 @@ export function processTerminal(): Terminal {
     ownsProcess: true,
     columns: process.stdout.columns,
     isPiped: isPiped(1),
+    isInteractive: isatty(0) && isatty(2),
     input() {
       // Node would read a directory as empty input.
       if (fstatSync(0).isDirectory()) throw new UsageError('standard input is a directory')

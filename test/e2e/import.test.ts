@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
 import { json } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
-import { type State, StateFile } from '../../src/cli/commands/import/state.ts'
-import { timestampOf } from '../../src/cli/commands/import/transfer.ts'
+import { timestampOf } from '../../src/cli/commands/import/nonces.ts'
+import { readState, type State, StateFile } from '../../src/cli/commands/import/state.ts'
 import { signMessage } from '../../src/client/index.ts'
 import { idOf } from '../../src/client/json/outgoing.ts'
 import { decodeEnvelope } from '../../src/codec/index.ts'
@@ -17,6 +17,7 @@ import { readSenderKey, senderTrustOf } from '../../src/home/senders.ts'
 import type { Hash } from '../../src/types/index.ts'
 import { commandFile } from '../support/command.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
+import { oldImports } from '../support/old-imports.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { defer } from '../support/scope.ts'
 import { spawn } from '../support/spawn.ts'
@@ -94,7 +95,7 @@ test('diseq import', async (t) => {
     await t.test(`sends equal and appended rows once, and refuses changed ones: ${name}`, async () => {
       const path = files.file(`${name}.csv`, 'sku;n\r\nA;1\r\nA;1\r\nB;2')
       const rows = ['{"sku":"A","n":"1"}', '{"sku":"A","n":"1"}', '{"sku":"B","n":"2"}']
-      const first = await run(path, name, ...flags)
+      const first = await run(path, name, ...flags, '--complete')
       assert.match(first.out, /^3 rows final, 3 of them new, up to block \d+\.$/m, first.err)
       assert.equal(JSON.parse((await run(path, name, ...flags, '--json')).out).newRows, 0)
       appendFileSync(path, '5')
@@ -143,11 +144,108 @@ test('diseq import', async (t) => {
     ] as const
     const path = files.path('bad.jsonl')
     for (const [last, cause] of cases) {
-      writeFileSync(path, good + last, 'latin1')
+      writeFileSync(path, `${good}${last}\n`, 'latin1')
       await assertFails(run(path, 'bad'), 2, cause)
     }
     assert.deepEqual([await textsIn('bad'), existsSync(`${path}.diseq-import`)], [[], false])
   })
+
+  await t.test('holds back a half-written row, and sends it once it is whole', async () => {
+    const path = files.file('growing.csv', 'payee,amount\ncargo,12')
+    await assertFails(run(path, 'growing', '--yes'), 1, /line 2: the last row is held back.* --complete/)
+    appendFileSync(path, '500\nbolt')
+    await assertFails(run(path, 'growing'), 1, /line 3: 1 cell, .* held back/)
+    await assertFails(run(path, 'growing', '--complete'), 2, /line 3: 1 cell/)
+    appendFileSync(path, ',9')
+    await assertFails(run(path, 'growing'), 1, /line 3: the last row is held back/)
+    assert.deepEqual(await textsIn('growing'), ['{"payee":"cargo","amount":"12500"}'])
+    appendFileSync(path, '00')
+    assert.equal((await run(path, 'growing', '--complete')).code, 0)
+    assert.match((await run(path, 'growing')).out, /^2 rows final, 0 of them new/)
+    assert.deepEqual((await textsIn('growing')).slice(1), ['{"payee":"bolt","amount":"900"}'])
+  })
+
+  await t.test('shows a new import at a terminal, and sends it only after a yes', async () => {
+    const answering = (input: string, path: string, ...flags: string[]) =>
+      diseq([...argsOf(path, 'asked'), ...flags], { input, isInteractive: true })
+    const path = files.file('asked.csv', 'item,n\nbolts,1\nnuts,2')
+    const shown =
+      /columns: "item", "n"\nrows: +2\n.*\nlast: +{"item":"nuts","n":"2"}\nLine 3 has no line end.*\nSend 2 rows/
+    await assertFails(answering('no\n', path), 1, shown)
+    assert.deepEqual([await textsIn('asked'), existsSync(`${path}.diseq-import`)], [[], false])
+    assert.match((await answering('yes\n', path)).out, /^2 rows final/)
+    appendFileSync(path, '\npins,3\n')
+    const unasked = [
+      await answering('', path),
+      await answering('', files.file('yes.txt', 'yes\n'), '--yes'),
+      await answering('', files.file('json.txt', 'json\n'), '--json'),
+    ]
+    for (const { code, err } of unasked) assert.deepEqual([code, err], [0, ''])
+    assert.equal((await textsIn('asked')).length, 5)
+  })
+
+  await t.test('records its layout, so that a later run needs no options and takes no others', async () => {
+    const path = files.path('layout.out')
+    writeFileSync(path, '17\tM\xfcller\n', 'latin1')
+    const layout = ['--format', 'tsv', '--columns', 'id,name', '--encoding', 'latin1']
+    assert.equal((await run(path, 'layout', ...layout)).code, 0)
+    appendFileSync(path, '18\t"\x80\n', 'latin1')
+    await assertFails(run(path, 'layout', '--format', 'csv'), 2, /records an import with --format tsv/)
+    await assertFails(run(path, 'layout', '--columns', 'name,id'), 2, /with --columns "id,name"/)
+    assert.match((await run(path, 'layout', '--dry-run')).out, /^rows: +2, 1 of them new$/m)
+    assert.equal((await run(path, 'layout')).code, 0)
+    assert.deepEqual(await textsIn('layout'), ['{"id":"17","name":"Müller"}', '{"id":"18","name":"\\"€"}'])
+
+    const tsv = files.file('later.tsv', 'id\tname\n17\tbolts\n')
+    assert.equal((await run(tsv, 'later')).code, 0)
+    appendFileSync(tsv, '18\t"a\tb"\n')
+    await assertFails(run(tsv, 'later'), 2, /line 3: a cell starts with a quote/)
+    for (const flags of [['--format', 'csv'], []]) assert.equal((await run(tsv, 'later', ...flags)).code, 0)
+    assert.equal((await textsIn('later')).at(-1), '{"id":"18","name":"a\\tb"}')
+  })
+
+  await t.test(
+    'without its state, recognizes a first run with --again, and a corrected first row',
+    async () => {
+      const lines = Array.from({ length: 12 }, (_, at) => `row ${at}\n`)
+      const path = files.file('lost.txt', lines.join(''))
+      assert.equal((await run(path, 'lost', '--again')).code, 0)
+      rmSync(`${path}.diseq-import`)
+      for (const content of [lines, lines.with(0, 'corrected\n')]) {
+        writeFileSync(path, content.join(''))
+        await assertFails(run(path, 'lost'), 1, /the same rows as an earlier import/)
+      }
+      assert.equal((await textsIn('lost')).length, 12)
+    },
+  )
+
+  await t.test(
+    'continues an import of 0.10.0, and recognizes a copy that it now reads differently',
+    async () => {
+      const layouts = { 'headerless.csv': ['--columns', 'id,day,item'], 'orders.csv.1': ['--format', 'csv'] }
+      for (const [name, flags] of Object.entries(layouts)) {
+        const { content, messages, state } =
+          oldImports.find((each) => each.name === name) ?? assert.fail(name)
+        const [path, old] = [files.file(name, content), JSON.parse(state) as State]
+        const sent = messages.map((text, at) => ({
+          namespace: name,
+          data: Buffer.from(text),
+          timestamp: timestampOf(old, at),
+        }))
+        await client.send(sent, { isFinalAwaited: true })
+        await assertFails(run(path, name, ...flags), 1, /the same rows as an earlier import/)
+        // The fixture's chain is gone, so its state gets this one's.
+        const { genesisHash, anchor } = readState(files.path('later.tsv.diseq-import')) as State
+        files.file(`${name}.diseq-import`, state)
+        await editState(path, (stored) => ({ ...stored, genesisHash, anchor }))
+        const isTable = name.endsWith('.csv')
+        appendFileSync(path, isTable ? '20,2026-03-07,rods\n21,2026-03-08,ax' : '18,rods\n19,ax')
+        await assertFails(run(path, name), 1, /the last row is held back/)
+        const appended = isTable ? '{"17":"20","2026-03-04":"2026-03-07","bolts":"rods"}' : '18,rods'
+        assert.deepEqual(await textsIn(name), [...messages, appended])
+      }
+    },
+  )
 
   await t.test("uses a home's node and genesis file, and needs no namespace unless it signs", async () => {
     const path = files.file('home.txt', 'one\n')
@@ -157,7 +255,7 @@ test('diseq import', async (t) => {
 
   await t.test('continues after Ctrl-C and kill -9, and admits one import at a time', async (t) => {
     const lines = Array.from({ length: 5_200 }, (_, at) => `row ${at >> 1}`)
-    const path = files.file('killed.txt', lines.join('\n'))
+    const path = files.file('killed.txt', `${lines.join('\n')}\n`)
     let [writesLeft, isHeld] = [0, false]
     const url = await aProxy(t, node, (incoming) => {
       if (isWrite(incoming)) isHeld = writesLeft-- <= 0
@@ -195,7 +293,7 @@ test('diseq import', async (t) => {
       const signing = { trust: senderTrustOf(genesisHash as Hash), sender: readSenderKey(key) }
       const row = { namespace: 'expired', data: Buffer.from('a'), expiresAt }
       const firstTwo = [0, 1].map((at) =>
-        signMessage({ ...signing, message: { ...row, timestamp: timestampOf(nonce, at) } }),
+        signMessage({ ...signing, message: { ...row, timestamp: timestampOf({ nonce }, at) } }),
       )
       await client.send(await Promise.all(firstTwo), { isFinalAwaited: true })
       await finalize('the last block of the signatures')

@@ -13,10 +13,14 @@ export interface CommandResult {
 }
 
 /** Runs `diseq` in this process, because starting one takes longer than most commands. */
-export async function diseq(args: readonly string[], { input = '', env = {} } = {}): Promise<CommandResult> {
+export async function diseq(
+  args: readonly string[],
+  { input = '', env = {}, isInteractive = false } = {},
+): Promise<CommandResult> {
   const [out, err]: [string[], string[]] = [[], []]
   const code = await runCli(args, {
     env,
+    isInteractive,
     print: (line) => out.push(line),
     note: (line) => err.push(line),
     progress: () => undefined,

@@ -1,5 +1,4 @@
 // `diseq import`: sends each row of a file once and in order, however often it is interrupted and run again.
-import { randomInt } from 'node:crypto'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client } from '../../client/index.ts'
 import { requirePrivateKey } from '../../home/privacy.ts'
@@ -7,6 +6,7 @@ import { readSenderKey } from '../../home/senders.ts'
 import { type Trust, trustGenesis } from '../../proofs/index.ts'
 import { behindLinks } from '../../storage/whole-file.ts'
 import { addNode, type CommonOptions, type Context, defaultNode, newCommand } from '../command.ts'
+import { confirm } from '../confirm.ts'
 import { exitCodes, Failure, UsageError } from '../errors.ts'
 import { formatCount, formatText } from '../format.ts'
 import { readTrust } from '../genesis-trust.ts'
@@ -15,19 +15,24 @@ import { progressLine } from '../progress-line.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { wasSent } from './import/earlier-import.ts'
+import { repeatedNameIn } from './import/headers.ts'
+import { formats, type LayoutOptions, settled } from './import/layout.ts'
 import { Nodes } from './import/nodes.ts'
-import { type Format, formatOf, formats, rowsOf } from './import/rows.ts'
+import { marksOf, noncesOf, randomNonces } from './import/nonces.ts'
+import { heldBackFailure, type Plan, plannedRowsOf, planOf, startsOf } from './import/plan.ts'
+import { previewLines, previewOf } from './import/preview.ts'
 import { Snapshot } from './import/snapshot.ts'
-import { type Destination, RowDigest, type State, StateFile } from './import/state.ts'
-import { type Survey, surveyOf } from './import/survey.ts'
-import { timestampOf, transfer } from './import/transfer.ts'
+import { type Destination, RowDigest, readState, type State, StateFile } from './import/state.ts'
+import { completed, type Survey } from './import/survey.ts'
+import { transfer } from './import/transfer.ts'
 import { requireNamespace } from './send/message-input.ts'
 
-interface Options extends CommonOptions {
+interface Options extends CommonOptions, LayoutOptions {
   readonly node?: string | readonly string[]
   readonly namespace?: string
-  readonly format?: Format
-  readonly delimiter?: string
+  readonly complete?: true
+  readonly dryRun?: true
+  readonly yes?: true
   readonly sign?: string
   readonly genesis?: string
   readonly state?: string
@@ -41,7 +46,7 @@ export function addImportCommand(program: Command, context: Context): void {
   const description =
     'send each row of a file once and in order; run it again to resume, or to send appended rows'
   addHomeOfNode(newCommand(program, 'import', description))
-    .argument('<file>', 'lines of text, JSON Lines, or CSV with a header')
+    .argument('<file>', 'CSV, TSV, a JSON array, JSON Lines, or lines of text')
     .option(
       '--node <url>',
       'URL of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat for failover',
@@ -51,14 +56,28 @@ export function addImportCommand(program: Command, context: Context): void {
     .addOption(
       new Option(
         '--format <format>',
-        'by default csv for .csv and .tsv, jsonl for .jsonl and .ndjson, and otherwise lines',
+        'required unless the name ends in .csv, .tsv, .json (an array), .jsonl, .ndjson or .txt (lines); tsv has no quoting',
       ).choices(formats),
     )
     .option(
       '--delimiter <character>',
-      'the character between the columns of CSV, or "tab" (default: the one in the header)',
+      'the character between the columns, or "tab" (default: the one in the first row)',
       delimiterOption,
     )
+    .option('--header', 'the first row names the columns, although it has a number or a date')
+    .addOption(
+      new Option('--columns <names>', 'the columns of a table without a header, separated by commas')
+        .argParser(columnsOption)
+        .conflicts('header'),
+    )
+    .option(
+      '--encoding <name>',
+      'the encoding of a file without a byte order mark, such as windows-1252 (default: utf-8)',
+      encodingOption,
+    )
+    .option('--complete', 'the file is completely written, so send a last row that has no line end')
+    .option('--dry-run', 'check the file and show what would be sent, without contacting a node')
+    .option('--yes', 'do not ask before a new import at a terminal')
     .option('--sign <file>', 'sign each row with this key ("diseq sender-key"); requires --namespace')
     .option(
       '--genesis <file>',
@@ -75,6 +94,21 @@ function delimiterOption(text: string): string {
   throw new InvalidArgumentError('Expected one character, or "tab".')
 }
 
+function columnsOption(text: string): string[] {
+  const names = text.split(',').map((name) => name.trim())
+  if (names.every((name) => name === '') || repeatedNameIn(names) !== undefined)
+    throw new InvalidArgumentError('Expected distinct names, separated by commas.')
+  return names
+}
+
+function encodingOption(label: string): string {
+  try {
+    return new TextDecoder(label).encoding
+  } catch {
+    throw new InvalidArgumentError('Expected an encoding such as windows-1252, shift_jis or utf-16le.')
+  }
+}
+
 async function importFile(path: string, options: Options, terminal: Terminal): Promise<void> {
   requireNamespace(options.namespace)
   if (options.sign !== undefined && options.genesis === undefined)
@@ -82,31 +116,59 @@ async function importFile(path: string, options: Options, terminal: Terminal): P
   if (options.sign !== undefined && options.namespace === undefined)
     throw new UsageError('--sign requires --namespace, because only there can the absence of a row be proven')
   const file = await Snapshot.open(path)
+  const statePath = options.state ?? `${behindLinks(path)}.diseq-import`
+  let stateFile: StateFile | undefined
   try {
-    const stateFile = await StateFile.open(options.state ?? `${behindLinks(path)}.diseq-import`)
-    await run(file, stateFile, options, terminal).finally(stateFile.close)
+    if (!options.dryRun) stateFile = await StateFile.open(statePath)
+    const show = progressLine(terminal, { hasBar: true })
+    const onRow = () => show('checking', file.offset, file.sizeBytes)
+    const plan = await planOf(file, { path: statePath, stored: readState(statePath) }, options, onRow)
+    let survey = options.complete ? completed(plan.survey, path) : plan.survey
+    if (stateFile === undefined) {
+      const lines = options.json ? [JSON.stringify(previewOf(plan, survey))] : previewLines(plan, survey)
+      for (const line of lines) terminal.print(line)
+    } else {
+      if (plan.stored === undefined && terminal.isInteractive && !options.yes && !options.json)
+        survey = await confirmed(plan, survey, options, terminal)
+      if (survey.rows > 0) await send(plan, survey, stateFile, options, terminal)
+    }
+    if (survey.open !== undefined) throw heldBackFailure(survey.open, path)
   } finally {
+    await stateFile?.close()
     await file.close()
   }
 }
 
-async function run(
-  file: Snapshot,
+/** Shows a new import and asks. The answer also covers a last row without a line end. @throws Failure unless it is yes. */
+async function confirmed(plan: Plan, survey: Survey, options: Options, terminal: Terminal): Promise<Survey> {
+  const { open } = survey
+  const shown = open?.problem === undefined ? completed(survey, plan.file.path) : survey
+  for (const line of previewLines(plan, shown)) terminal.note(line)
+  if (open !== undefined)
+    terminal.note(
+      `Line ${open.line} has no line end${open.problem === undefined ? '. Answer yes only if the last row is whole.' : ' and is not a valid row, so it is held back.'}`,
+    )
+  const target =
+    options.namespace === undefined
+      ? 'without a namespace'
+      : `to the namespace ${formatText(JSON.stringify(options.namespace))}`
+  if (await confirm(terminal, [`Send ${rowsText(shown.rows)} ${target}? This cannot be undone.`]))
+    return shown
+  throw new Failure('nothing was sent')
+}
+
+async function send(
+  plan: Plan,
+  survey: Survey,
   stateFile: StateFile,
   options: Options,
   terminal: Terminal,
 ): Promise<void> {
-  const { path } = file
-  const { namespace, delimiter, format = delimiter === undefined ? formatOf(path) : 'csv' } = options
-  if (delimiter !== undefined && format !== 'csv') throw new UsageError('--delimiter requires --format csv')
-  const read = () => rowsOf(file.read(), path, { format, delimiter })
+  const { stored } = plan
+  const { namespace } = options
   const sender = options.sign === undefined ? undefined : readSenderKey(options.sign)
   if (options.sign !== undefined) requirePrivateKey(options.sign)
-  const stored = stateFile.read()
   const show = progressLine(terminal, { hasBar: true })
-  const onRow = () => show('checking', file.offset, file.sizeBytes)
-  const survey = await surveyOf(read(), { path, state: stored, onRow })
-
   const urls = [options.node ?? defaultNode(terminal.env)].flat()
   const trust = options.genesis === undefined ? await trustOfNodes(urls) : readTrust(options.genesis)
   const destination = {
@@ -127,10 +189,10 @@ async function run(
     return exitCodes.failed
   })
   try {
-    const start = await startOf({ nodes, survey, stored, destination, path, isAgain: options.again === true })
+    const start = await startOf({ nodes, plan, survey, destination, isAgain: options.again === true })
     const task = `importing ${rowsText(survey.rows)}`
     show(task, finalRows, survey.rows)
-    const end = await transfer(read(), start, {
+    const end = await transfer(plannedRowsOf(plan, survey), start, {
       chain: nodes,
       save: (state) => stateFile.write(state),
       onProgress: (rows) => {
@@ -161,37 +223,38 @@ async function run(
 /** Makes the checks that need a node, and returns the state to start from. @throws UsageError, Failure */
 async function startOf(given: {
   readonly nodes: Nodes
+  readonly plan: Plan
   readonly survey: Survey
-  readonly stored: State | undefined
   readonly destination: Destination
-  readonly path: string
   readonly isAgain: boolean
 }): Promise<State> {
-  const { nodes, survey, stored, destination, path, isAgain } = given
+  const { nodes, plan, survey, destination, isAgain } = given
+  const { stored } = plan
+  const { path } = plan.file
   const isSigned = destination.sender !== null
   const anchor = await nodes.latest(stored?.anchor ?? (await nodes.blockAt(0)))
   if (survey.largest !== undefined) {
-    const { text, line } = survey.largest
+    const { text, line } = survey.largest.row
     const excessBytes = nodes.excessBytesOf(await nodes.messageOf(text, 1, isSigned ? 1 : undefined))
     if (excessBytes > 0)
       throw new UsageError(
         `${path}, line ${line}: the row is too large for a message on this chain, by ${formatCount(excessBytes)} bytes`,
       )
   }
-  if (stored !== undefined) return stored
-  const first = {
-    text: survey.first.text,
-    timestamps: survey.nonces.map((each) => timestampOf(each, 0)),
-    isSigned,
-  }
+  const layout = settled(plan.layout)
+  if (stored !== undefined) return stored.layout === undefined ? stored : { ...stored, layout }
   const range = { from: Math.max(1, anchor.height - searchedBlocks), to: anchor.height }
+  let isCopy = false
+  for (const mark of marksOf(await startsOf(plan)))
+    isCopy ||= await wasSent(nodes, { ...mark, isSigned }, range)
   // Nobody can tell a copy from new events with the same content, so the user must say which.
-  if (!isAgain && (await wasSent(nodes, first, range)))
+  if (isCopy && !isAgain)
     throw new Failure(
       `${path} begins with the same rows as an earlier import; to continue that one, name its state file with --state; if all rows are new events, pass --again`,
     )
-  const nonce = isAgain ? randomInt(2 ** 32) : (survey.nonces.at(-1) as number)
-  return { ...destination, nonce, anchor, final: new RowDigest().prefix() }
+  // Random nonces are only for a copy, because a run without the state then recognizes the original instead.
+  const nonces = isCopy ? randomNonces() : noncesOf(survey.start.map(({ text }) => text))
+  return { ...destination, layout, ...nonces, anchor, final: new RowDigest().prefix() }
 }
 
 /** The state file pins the genesis hash, so only the first run takes a node's word for it. */

@@ -25,4 +25,19 @@ export default [
     patch: { file, from: 'let isStateCurrent = false', to: 'let isStateCurrent = true' },
     killedBy: 'an outdated state doubles no row',
   },
+  {
+    name: 'import-takes-values-for-header',
+    patch: { file: 'cli/commands/import/headers.ts', from: 'names.find(isValue)', to: 'undefined' },
+    killedBy: 'each refusal names its cause, and its hint leads to the right messages',
+  },
+  {
+    name: 'import-sends-open-row',
+    patch: { file: 'cli/commands/import/survey.ts', from: 'row.isOpen ?', to: 'false ?' },
+    killedBy: 'a last row without a line end is held back, unless its syntax shows that it is whole',
+  },
+  {
+    name: 'import-misses-corrected-copy',
+    patch: { file: 'cli/commands/import/nonces.ts', from: 'later.at(-1)', to: 'undefined' },
+    killedBy: 'a copy is recognized if it is longer, shorter or corrected',
+  },
 ] satisfies readonly Mutant[]

@@ -32,23 +32,23 @@ export class Snapshot {
   }
 
   /** @throws Failure instead of yielding bytes that differ from those of an earlier reading. */
-  async *read(): AsyncGenerator<Uint8Array> {
+  async *read(): AsyncGenerator<Uint8Array, undefined> {
     for (let start = 0; start < this.sizeBytes; start += chunkBytes) {
       const chunk = Buffer.alloc(Math.min(chunkBytes, this.sizeBytes - start))
       const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, start)
       const digest = createHash('sha256').update(chunk).digest('base64')
       this.#digests[start / chunkBytes] ??= digest
-      const isLineCut =
-        start + chunk.length === this.sizeBytes &&
-        chunk.at(-1) !== 0x0a &&
-        (await this.#file.stat()).size !== this.sizeBytes
-      if (bytesRead < chunk.length || this.#digests[start / chunkBytes] !== digest || isLineCut)
+      if (bytesRead < chunk.length || this.#digests[start / chunkBytes] !== digest)
         throw new Failure(`${this.path} changed while it was being read`)
       for (let at = 0; at < chunk.length; at += pieceBytes) {
         this.offset = start + at
         yield chunk.subarray(at, at + pieceBytes)
       }
     }
+  }
+
+  async hasGrown(): Promise<boolean> {
+    return (await this.#file.stat()).size > this.sizeBytes
   }
 
   close(): Promise<void> {

@@ -5,8 +5,10 @@ import { isThere, readTextFile } from '../../../home/text.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { lockPosition } from '../follow/position-lock.ts'
+import type { Layout } from './layout.ts'
 
-const stateType = 'diseq/1/import'
+/** Release 0.10.0 knows only the type without a layout, so it refuses a state from which it would make other messages. */
+const typeOf = ({ layout }: { readonly layout?: unknown }) => `diseq/${layout === undefined ? 1 : 2}/import`
 
 /** The first rows of the file. */
 interface Prefix {
@@ -27,8 +29,15 @@ export interface Destination {
   readonly sender: string | null
 }
 
-export interface State extends Destination {
+export interface Nonces {
   readonly nonce: number
+  /** Replaces `nonce` after the first eight rows. */
+  readonly laterNonce?: number
+}
+
+export interface State extends Destination, Nonces {
+  /** Absent if release 0.10.0 began the import. */
+  readonly layout?: Layout
   /** A proven block. Every row of `final` is in it or below it, and no later row is. */
   readonly anchor: Anchor
   readonly final: Prefix
@@ -77,17 +86,13 @@ export class StateFile {
     return new StateFile(path, unlock)
   }
 
-  /** Undefined if there is no file. @throws UsageError if it is anything but an intact state. */
   read(): State | undefined {
-    if (!isThere(this.path)) return undefined
-    const { type, checksum, ...state } = fieldsOf(readTextFile(this.path))
-    if (type === stateType && checksum === checksumOf(state)) return state as unknown as State
-    throw new UsageError(`${this.path} is damaged, or is not the state file of an import; restore it`)
+    return readState(this.path)
   }
 
   /** The state is on disk when this returns. */
   write(state: State): void {
-    const fields = { type: stateType, ...state, checksum: checksumOf(state) }
+    const fields = { type: typeOf(state), ...state, checksum: checksumOf(state) }
     replaceFileSync(this.path, `${JSON.stringify(fields, null, 2)}\n`)
   }
 
@@ -105,6 +110,14 @@ export class StateFile {
         `${this.path} records an import ${other}; use the same options to continue it, or another --state for a separate import`,
       )
   }
+}
+
+/** Undefined if there is no file. @throws UsageError if it is anything but an intact state. */
+export function readState(path: string): State | undefined {
+  if (!isThere(path)) return undefined
+  const { type, checksum, ...state } = fieldsOf(readTextFile(path))
+  if (type === typeOf(state) && checksum === checksumOf(state)) return state as unknown as State
+  throw new UsageError(`${path} is damaged, or is not the state file of an import; restore it`)
 }
 
 function checksumOf(state: object): string {

@@ -2,58 +2,68 @@
 import { checkMessage } from '../../../client/json/outgoing.ts'
 import { UsageError } from '../../errors.ts'
 import { formatCount } from '../../format.ts'
-import type { Line } from '../../text-lines.ts'
+import { markRows } from './nonces.ts'
+import type { Row } from './row.ts'
 import { RowDigest, type State } from './state.ts'
 
+/** Describes the rows that are to be final. An open last row is not among them, unless an earlier run has sent it. */
 export interface Survey {
   readonly rows: number
-  readonly first: Line
+  /** The first `markRows`. */
+  readonly start: readonly Row[]
+  readonly last: Row | undefined
   /** The largest row that has not been sent yet. */
-  readonly largest: Line | undefined
-  /** The nonces that derive from the first 1, 2, 4 and 8 rows. A new import takes the last. So it is among those of a copy
-   *  of the file that is longer or was corrected further down, which is then recognized without a state file. */
-  readonly nonces: readonly number[]
+  readonly largest: { readonly row: Row; readonly sizeBytes: number } | undefined
+  /** The last row, if it is held back because it may still grow. */
+  readonly open?: Row
 }
-
-/** More rows would miss corrected copies, and fewer would refuse other files that only start alike. */
-const nonceRowsMax = 8
 
 /** @throws UsageError for a bad row, or if the rows that `state` has sent are not the first of the file. */
 export async function surveyOf(
-  rows: AsyncIterable<Line>,
+  rows: AsyncIterable<Row>,
   { path, state, onRow }: { path: string; state: State | undefined; onRow: () => void },
 ): Promise<Survey> {
   const sent = state?.sent ?? state?.final ?? new RowDigest().prefix()
   const changed = () =>
     new UsageError(
-      `${path}: its first ${formatCount(sent.rows)} rows were sent, and are no longer the same; restore them and only append, or put the new rows in a file of their own`,
+      `${path}: its first ${formatCount(sent.rows)} rows were sent, and are no longer the same; use the first run's options, restore the rows and only append, or put the new rows in a file of their own`,
     )
   const digest = new RowDigest()
-  const nonces: number[] = []
-  let first: Line | undefined
-  let largest: { readonly row: Line; readonly sizeBytes: number } | undefined
+  let survey: Survey = { rows: 0, start: [], last: undefined, largest: undefined }
   for await (const row of rows) {
-    first ??= row
-    digest.add(row.text)
-    if (digest.rows <= nonceRowsMax && digest.rows === 2 ** nonces.length)
-      nonces.push(Number.parseInt(digest.prefix().digest.slice(0, 8), 16))
-    if (digest.rows === sent.rows && digest.prefix().digest !== sent.digest) throw changed()
-    if (digest.rows > sent.rows) {
-      const sizeBytes = checkedData(row, path).length
-      if (sizeBytes > (largest?.sizeBytes ?? 0)) largest = { row, sizeBytes }
-    }
+    if (digest.rows < sent.rows) {
+      digest.add(row.text)
+      if (digest.rows === sent.rows && digest.prefix().digest !== sent.digest) throw changed()
+      survey = including(survey, row, 0)
+    } else survey = row.isOpen ? { ...survey, open: row } : including(survey, row, checkedSize(row, path))
     onRow()
   }
   if (digest.rows < sent.rows) throw changed()
-  if (first === undefined) throw new UsageError(`${path} has no rows`)
-  return { rows: digest.rows, first, largest: largest?.row, nonces }
+  if (survey.rows === 0 && (survey.open === undefined || survey.open.problem !== undefined))
+    throw new UsageError(survey.open?.problem ?? `${path} has no rows`)
+  return survey
 }
 
-function checkedData({ text, line }: Line, path: string): Uint8Array {
+/** The survey of a file whose last row is known to be whole. @throws UsageError if that row is bad. */
+export function completed({ open, ...survey }: Survey, path: string): Survey {
+  return open === undefined ? survey : including(survey, open, checkedSize(open, path))
+}
+
+function including({ rows, start, largest }: Survey, row: Row, sizeBytes: number): Survey {
+  return {
+    rows: rows + 1,
+    start: rows < markRows ? [...start, row] : start,
+    last: row,
+    largest: sizeBytes > (largest?.sizeBytes ?? 0) ? { row, sizeBytes } : largest,
+  }
+}
+
+function checkedSize({ text, line, problem }: Row, path: string): number {
+  if (problem !== undefined) throw new UsageError(problem)
   const data = Buffer.from(text)
   try {
     checkMessage({ data })
-    return data
+    return data.length
   } catch (error) {
     throw new UsageError(`${path}, line ${line}: ${(error as Error).message}`)
   }

@@ -12,16 +12,12 @@ import { Failure } from '../../errors.ts'
 import type { Line } from '../../text-lines.ts'
 import { wasSent } from './earlier-import.ts'
 import { expiryOfBatch } from './expiries.ts'
+import { timestampOf } from './nonces.ts'
 import type { Chain, Position } from './ports.ts'
 import { type Anchor, RowDigest, type State } from './state.ts'
 
 /** A batch takes a round of finality and two synced writes, and must fit into a signature's life. */
 const batchMax = { rows: 5_000, length: 2 * 1024 * 1024 } as const
-
-/** The nonce of the row at `index`. It is never 0, which counts as none. */
-export function timestampOf(nonce: number, index: number): number {
-  return 1 + ((nonce + index) % 0xffff_ffff)
-}
 
 interface Transfer {
   readonly chain: Chain
@@ -78,7 +74,7 @@ export async function transfer(rows: AsyncIterable<Line>, start: State, options:
 /** Rows are sent in order, so the first one after the final rows speaks for all.
  *  @throws Failure if a run has sent it that the state does not know of. */
 async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Chain): Promise<void> {
-  const timestamps = [timestampOf(state.nonce, state.final.rows)]
+  const timestamps = [timestampOf(state, state.final.rows)]
   const range = { from: state.anchor.height + 1, to: latest.height }
   if (await wasSent(chain, { text: row.text, timestamps, isSigned: state.sender !== null }, range))
     throw new Failure(
@@ -103,9 +99,7 @@ async function settle(
   const texts = batch.map(({ text }) => text)
   const { sent, ...closed } = state
   const messages = await Promise.all(
-    texts.map((text, at) =>
-      chain.messageOf(text, timestampOf(state.nonce, digest.rows + at), sent?.expiresAt),
-    ),
+    texts.map((text, at) => chain.messageOf(text, timestampOf(state, digest.rows + at), sent?.expiresAt)),
   )
   const positions = await positionsOf(messages, state, options)
   const count = orderedCount(batch, positions, state.anchor.height)

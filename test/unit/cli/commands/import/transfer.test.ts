@@ -8,7 +8,8 @@ import {
 } from '../../../../../src/cli/commands/import/expiries.ts'
 import type { Chain, Position } from '../../../../../src/cli/commands/import/ports.ts'
 import { type Anchor, RowDigest, type State } from '../../../../../src/cli/commands/import/state.ts'
-import { timestampOf, transfer } from '../../../../../src/cli/commands/import/transfer.ts'
+import { timestampOf } from '../../../../../src/cli/commands/import/nonces.ts'
+import { transfer } from '../../../../../src/cli/commands/import/transfer.ts'
 import type { OutgoingMessage } from '../../../../../src/client/index.ts'
 import { Random } from '../../../../support/random.ts'
 import { testSeed } from '../../../../support/seed.ts'
@@ -198,7 +199,7 @@ async function withOpenBatch(): Promise<{ model: Model; kept: OutgoingMessage[] 
   const sent = { ...new RowDigest().prefix(['a', 'b']), expiresAt: expiryAfter(0) }
   model.state = { ...model.state, sent }
   const messageAt = (text: string, at: number) =>
-    model.messageOf(text, timestampOf(model.state.nonce, at), sent.expiresAt)
+    model.messageOf(text, timestampOf(model.state, at), sent.expiresAt)
   return { model, kept: await Promise.all(['a', 'b'].map(messageAt)) }
 }
 
@@ -249,7 +250,7 @@ test("an expiry is well within a signature's life, and no nonce is 0", () => {
     assert(ahead >= 2_048 && ahead < 6_144, `${height}`)
   }
   assert.deepEqual(
-    [0, 1].map((at) => timestampOf(0xffff_fffe, at)),
+    [0, 1].map((at) => timestampOf({ nonce: 0xffff_fffe }, at)),
     [0xffff_ffff, 1],
   )
 })
