@@ -128,8 +128,9 @@
 
 # --- Pace ---
 
-# Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms
-# for every four validators. Acknowledgements do not wait for it. (DISEQ_BATCH_MAX_DELAY_MS)
+# Minimum time to collect messages into the next batch after sending one. On a busy chain, a validator sends
+# one batch per block, or one every 125 ms if blocks take longer (more with over four validators).
+# Acknowledgements do not wait for it. (DISEQ_BATCH_MAX_DELAY_MS)
 #batchMaxDelayMs: 5
 
 # Size at which a batch is sent immediately; capped by the limit in the genesis file. (DISEQ_BATCH_MAX_BYTES)
@@ -160,9 +161,10 @@
 #proposalGraceMs: 20
 
 # Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The
-# first message after a pause and a full block do not wait. Give all validators the same value. 0: no wait,
-# which the synchronous model requires. (DISEQ_BLOCK_INTERVAL_MS)
-#blockIntervalMs: 0
+# first message after a pause and a full block do not wait. Give all validators the same value. auto: up to 30
+# ms, depending on the number of messages in the last block. 0: no wait. The synchronous model never waits,
+# and allows only auto or 0. (DISEQ_BLOCK_INTERVAL_MS)
+#blockIntervalMs: auto
 
 # Idle time after which validators produce an empty block. 0: no empty blocks. (DISEQ_EMPTY_BLOCK_INTERVAL_MS)
 #emptyBlockIntervalMs: 0

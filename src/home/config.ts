@@ -143,7 +143,7 @@ export function accountsPathOf(home: string, { accountsFile }: Pick<NodeConfig, 
 
 /** @throws HomeError if an option does not apply to the chain's fault model. */
 export function checkFaultModel({ blockIntervalMs }: NodeConfig, faultModel: FaultModel): void {
-  if (faultModel !== 'synchronous' || blockIntervalMs === 0) return
+  if (faultModel !== 'synchronous' || (blockIntervalMs ?? 0) === 0) return
   throw new HomeError(
     'wrong-config',
     `blockIntervalMs: must be 0 in the synchronous fault model, whose timing is fixed, got ${blockIntervalMs}`,

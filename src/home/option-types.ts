@@ -45,6 +45,20 @@ export function integer({ min, max }: { min: number; max: number }): OptionType<
   }
 }
 
+/** A value of `type`, or `auto`, which reads as undefined. */
+export function orAuto<T>(type: OptionType<T>): OptionType<T | undefined> {
+  const read = (value: unknown, typed: Read<T>): Read<T | undefined> => {
+    if (keywordOf(value) === 'auto') return { value: undefined }
+    return 'needed' in typed ? { needed: `${typed.needed}, or auto` } : typed
+  }
+  return {
+    form: `${type.form}|auto`,
+    fromYaml: (value) => read(value, type.fromYaml(value)),
+    fromText: (text) => read(text, type.fromText(text)),
+    toYaml: (value) => (value === undefined ? 'auto' : type.toYaml(value)),
+  }
+}
+
 /** Normalizes a keyword to lowercase, mapping true to `on` and false to `off`, whether given as booleans or strings. */
 export function keywordOf(value: unknown): string | undefined {
   if (typeof value !== 'string' && typeof value !== 'boolean') return undefined

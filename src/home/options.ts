@@ -11,6 +11,7 @@ import {
   listenAddresses,
   type OptionType,
   oneOf,
+  orAuto,
   origins,
   ownAddresses,
   peerAddresses,
@@ -162,7 +163,7 @@ const options = {
   }),
   batchMaxDelayMs: option(integer({ min: 0, max: 10_000 }), 5, pace, {
     description:
-      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms for every four validators. Acknowledgements do not wait for it.',
+      'Minimum time to collect messages into the next batch after sending one. On a busy chain, a validator sends one batch per block, or one every 125 ms if blocks take longer (more with over four validators). Acknowledgements do not wait for it.',
   }),
   batchMaxBytes: option(integer({ min: 256, max: 3 * MiB }), 256 * 1024, pace, {
     description: 'Size at which a batch is sent immediately; capped by the limit in the genesis file.',
@@ -191,9 +192,9 @@ const options = {
       'How long a leader waits for more pool commitments after it has a quorum. Up to the default, the wait is at most a sixth of a usual view.',
   }),
   // With a longer rest, nodes without this setting would take a height for stalled, and its batches for overdue.
-  blockIntervalMs: option(integer({ min: 0, max: 500 }), 0, pace, {
+  blockIntervalMs: option(orAuto(integer({ min: 0, max: 500 })), undefined, pace, {
     description:
-      'Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The first message after a pause and a full block do not wait. Give all validators the same value. 0: no wait, which the synchronous model requires.',
+      'Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The first message after a pause and a full block do not wait. Give all validators the same value. auto: up to 30 ms, depending on the number of messages in the last block. 0: no wait. The synchronous model never waits, and allows only auto or 0.',
   }),
   emptyBlockIntervalMs: option(ms(0), 0, pace, {
     description: 'Idle time after which validators produce an empty block. 0: no empty blocks.',

@@ -24,8 +24,8 @@ import type { AnySigning } from './signing/signing.ts'
 
 /** Settings from the node's configuration. */
 export interface ReplicaSettings extends Pace {
-  /** 0 or absent: no rest between blocks. Not for the synchronous model. */
-  readonly blockIntervalMs?: number
+  /** The rest between blocks. 0: none. Absent: it depends on the block. The synchronous model never rests. */
+  readonly blockIntervalMs?: number | undefined
   readonly statusIntervalMs: number
   readonly poolMaxBytes: number
   readonly poolMaxBatches: number

@@ -17,7 +17,7 @@ import { AwaitedBlocks } from './signing/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
 import { Anchor } from './sync/anchor.ts'
 import { createBlockRepair } from './sync/block-repair.ts'
-import { typicalRoundTripMs } from './peers/round-trip.ts'
+import { lowestRoundTrip, typicalRoundTripMs } from './peers/round-trip.ts'
 import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { HeightProofs } from './peers/height-proofs.ts'
@@ -137,6 +137,7 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
     batches,
     head,
     blockPace: new BlockPace(),
+    roundTripMs: lowestRoundTrip(core, () => typicalRoundTripMs(transport, transport.peers())),
     core,
     turns,
     verifySigned,
@@ -146,15 +147,18 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
 /** First stage: this node batches a client's message, adds the batch to the pool and persists it. */
 function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const { genesis, settings, store, keys, sets, transport, clock, log, fewestEraBlocks, onFatal } = options
-  const { core, inputs, mempool, batches, head, blockPace, verifySigned } = common
+  const { core, inputs, mempool, batches, head, blockPace, roundTripMs, verifySigned } = common
   const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
-  const { blockIntervalMs: intervalMs = 0 } = settings
-  const onChange = (): void => poolWork.notify()
-  const onHeightDue = (): void => submissions.onHeightDue()
+  const { blockIntervalMs: intervalMs } = settings
+  const onChange = (): void => {
+    poolWork.notify()
+    submissions.replan()
+  }
+  const onBatchDue = (): void => submissions.onBatchDue()
   const rest =
-    intervalMs > 0
-      ? new BlockRest({ intervalMs, core, mempool, sets, clock, onChange, onHeightDue })
-      : undefined
+    intervalMs === 0 || genesis.deltaMs !== undefined
+      ? undefined
+      : new BlockRest({ intervalMs, core, mempool, sets, clock, roundTripMs, onChange, onBatchDue })
   const poolWork = new PoolWork({ mempool, inputs, rest })
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
@@ -182,6 +186,8 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     mempool,
     blockPace,
     rest,
+    // The synchronous model's votes follow fixed waits, so a batch gains nothing by waiting for one.
+    publishesWithVote: () => genesis.deltaMs === undefined && core.context.voters.self !== undefined,
     onFatal,
     own,
     submissionLog,
@@ -355,7 +361,7 @@ function createVotingParts(
   { onSigningChange }: Arrivals,
 ) {
   const { genesis, store, keys, sets, signing, transport, clock, log, observe, onFatal } = options
-  const { core, inputs, timers, mempool, batches, head } = parts
+  const { core, inputs, timers, mempool, batches, head, roundTripMs } = parts
   const { admission, submissions, evidence } = parts
   const { fetcher, work, heights, gossipRepair, synchrony } = parts
   const lost =
@@ -372,7 +378,6 @@ function createVotingParts(
           ...waitingOf(core, transport),
         })
   const unbacked = new UnbackedCommitments({ core, inputs, batches, lost, clock, log })
-  const roundTripMs = () => typicalRoundTripMs(transport, transport.peers())
   // The core runs on while a remote signer works, so that signer gets only the grace period.
   const patienceMs = signing?.answersLater ? options.settings.proposalGraceMs : Number.POSITIVE_INFINITY
   const timing =

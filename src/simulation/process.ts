@@ -41,7 +41,7 @@ export interface Common {
   /** Signatures that some node has verified. */
   readonly good: ReturnType<typeof goodSignatures>
   readonly settings: ReplicaSettings
-  readonly blockIntervalsMs?: readonly number[] | undefined
+  readonly blockIntervalsMs?: readonly (number | null)[] | undefined
   readonly schemes: SimulatedSchemes
   readonly scheduler: Scheduler
   readonly hardware?: HardwareSpec | undefined
@@ -188,8 +188,8 @@ export class SimulatedProcess {
   async #run(): Promise<void> {
     const { machine, common, events } = this.#options
     const { genesis, schemes, good } = common
-    const blockIntervalMs = common.blockIntervalsMs?.[machine.number]
-    const settings = blockIntervalMs === undefined ? common.settings : { ...common.settings, blockIntervalMs }
+    const blockIntervalMs = common.blockIntervalsMs?.[machine.number] ?? common.settings.blockIntervalMs
+    const settings = { ...common.settings, blockIntervalMs }
     const log = this.#log()
     const hasJoined = await machine.history.takeJoined(genesis)
     const store = await ChainStore.open({ store: machine.disk.open(), genesis, partMessages })

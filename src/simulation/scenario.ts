@@ -216,8 +216,8 @@ export interface Scenario {
   /** Absent for a chain that starts with protocol 1. */
   readonly genesisRules?: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
   readonly settings: ReplicaSettings
-  /** By node, in place of the block interval of `settings`. */
-  readonly blockIntervalsMs?: readonly number[]
+  /** By node, in place of the block interval of `settings`. `null` keeps that. */
+  readonly blockIntervalsMs?: readonly (number | null)[]
   readonly hasRealCrypto: boolean
   /** Every trie responds immediately. Otherwise, half of the processes get one that responds late, like a worker
    *  thread. */

@@ -40,9 +40,13 @@ async function measured(scenario: Script): Promise<{ perBlock: number; latencyMs
   return { perBlock: batches / blocks, latencyMs }
 }
 
-test('under load each validator makes at most two batches a block, and messages wait for two blocks at most', async () => {
-  const { perBlock, latencyMs } = await measured(loadOf(5, 200))
-  assert.ok(perBlock <= 8, `${perBlock} batches of four validators`)
+test('under load each validator makes one batch a block, and messages wait for two blocks at most', async () => {
+  const load = loadOf(5, 200)
+  const { perBlock, latencyMs } = await measured({
+    ...load,
+    settings: { ...load.settings, blockIntervalMs: 0 },
+  })
+  assert.ok(perBlock <= 4, `${perBlock} batches of four validators`)
   assert.ok(latencyMs < 9.5 * wayMs, `${latencyMs} ms`)
 })
 

@@ -1,73 +1,11 @@
 // What `blockIntervalMs` promises and costs (protocol K3 Rest), with a node's other defaults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FinalBlock } from '../../src/codec/index.ts'
-import { defaultConfig } from '../../src/home/config.ts'
 import type { Submission } from '../../src/simulation/index.ts'
-import { Random } from '../support/random.ts'
-import { testSeed } from '../support/seed.ts'
-import { passes, type Script, sent, traffic } from './scripted.ts'
+import { all, load, measure, startMs } from './pace.ts'
+import { type Script, sent, traffic } from './scripted.ts'
 
-const all = (intervalMs: number): number[] => Array(4).fill(intervalMs)
-const startMs = 2_000
 const distant: Script = { distance: { kind: 'uniform', minMs: 60, maxMs: 80 } }
-
-/** Random arrivals at the first three nodes. */
-function load(perSecond: number, seconds: number): Submission[] {
-  const random = new Random(testSeed)
-  const submissions: Submission[] = []
-  for (let atMs = startMs; atMs < startMs + 1_000 * seconds; atMs += 1 + random.below(2_000 / perSecond))
-    submissions.push(sent(atMs, random.below(3)))
-  return submissions
-}
-
-async function measure(blockIntervalsMs: number[], submissions: Submission[], script: Script = {}) {
-  const submitted = new Map<string, { node: number; atMs: number }>()
-  const latenciesMs: number[] = []
-  const blocks: (FinalBlock & { atMs: number })[] = []
-  const requests: { from: number; kind: string }[] = []
-  await passes(
-    {
-      powers: blockIntervalsMs.map(() => 1),
-      blockIntervalsMs,
-      submissions,
-      healMs: submissions.at(-1)?.atMs,
-      distance: { kind: 'uniform', minMs: 0.5, maxMs: 2 },
-      hardware: { syncMs: 2 },
-      hasImmediateTries: true,
-      holdsCommitments: true,
-      omitsCertificates: true,
-      ...script,
-      settings: { ...defaultConfig(), ...script.settings },
-    },
-    {
-      onAccepted(node, _, ids, atMs) {
-        for (const id of ids) submitted.set(id, { node, atMs })
-      },
-      onFinal(node, atMs, { final, messageIds }) {
-        if (node === 0) blocks.push({ ...final, atMs })
-        for (const message of messageIds.map((id) => submitted.get(id)))
-          if (message?.node === node) latenciesMs.push(atMs - message.atMs)
-      },
-      onCarried(from, _to, _sizeBytes, kind) {
-        if (blocks.length > 0 && /^(?!status).*request/.test(kind)) requests.push({ from, kind })
-      },
-    },
-  )
-  const later = blocks.slice(blocks.length >> 1)
-  const missedBy = (node: number) =>
-    later.filter(({ block }) => block.commitments.every(({ validator }) => validator !== node)).length
-  latenciesMs.sort((a, b) => a - b)
-  return {
-    requests,
-    p50Ms: latenciesMs[latenciesMs.length >> 1],
-    maxMs: Math.max(...latenciesMs),
-    failedViews: blocks.filter(({ finalization }) => finalization.view > 0).length,
-    /** In the second half of the run, as are the shares of blocks that each validator missed. */
-    everyMs: (later[later.length - 1].atMs - later[0].atMs) / (later.length - 1),
-    missed: blockIntervalsMs.map((_, node) => missedBy(node) / later.length),
-  }
-}
 
 for (const [intervalsMs, perSecond, faultModel] of [
   [all(200), 20, 'byzantine'],
@@ -97,6 +35,20 @@ test('a message that a sole validator logs during a rest is in the next block', 
   const { maxMs } = await measure([200], submissions)
   assert.ok(maxMs < 225, `${maxMs} ms`)
 })
+
+for (const [intervalMs, delayMs] of [
+  [50, 1],
+  [300, 40],
+])
+  test(`a batch is in the block that it has waited for: ${intervalMs} ms, ${delayMs} ms apart`, async () => {
+    const script = {
+      distance: { kind: 'uniform', minMs: delayMs, maxMs: 1.1 * delayMs },
+      hardware: { syncMs: 0.5 },
+    }
+    const { maxMs, everyMs } = await measure(all(intervalMs), load(100, intervalMs / 50), script)
+    // The worst case just misses a batch, waits for the next, and then for that batch's way and block.
+    assert.ok(maxMs < everyMs + 7 * delayMs + 20, `at most ${maxMs} ms, with a block every ${everyMs} ms`)
+  })
 
 const large = (node: number): Submission => ({
   atMs: startMs + 100,

@@ -18,7 +18,7 @@ function aRace({ validators, loopMs, endMs }): Script {
     powers: Array(validators).fill(1),
     submissions: submissions.sort((a, b) => a.atMs - b.atMs),
     healMs: endMs,
-    settings: defaultConfig,
+    settings: defaultConfig(),
     hardware: { syncMs: 2 },
     hasImmediateTries: true,
     holdsCommitments: true,
@@ -30,8 +30,8 @@ const lan: Script = {
   distance: { kind: 'uniform', minMs: 0.2, maxMs: 0.6 },
 }
 
-test('on a LAN, a message is overtaken only by those sent within 30 ms of its acknowledgement', () =>
-  passes({ ...lan, overtakingMaxMs: 30 }))
+test('on a LAN, a message is overtaken only by those sent within 60 ms of its acknowledgement', () =>
+  passes({ ...lan, overtakingMaxMs: 60 }))
 
 test('among ten validators around the world, within 300 ms', () =>
   passes({
@@ -41,7 +41,7 @@ test('among ten validators around the world, within 300 ms', () =>
   }))
 
 test('the check notices a node that holds its messages back', async () => {
-  const slowLink = { kind: 'slow-link', node: 0, atMs: 1_000, delayMs: 60, forMs: 1_000 } as const
-  const { violation } = await run(scripted({ ...lan, faults: [slowLink], overtakingMaxMs: 30 }))
+  const slowLink = { kind: 'slow-link', node: 0, atMs: 1_000, delayMs: 120, forMs: 1_000 } as const
+  const { violation } = await run(scripted({ ...lan, faults: [slowLink], overtakingMaxMs: 60 }))
   assert.equal(violation?.check, 'fair order')
 })

@@ -40,7 +40,15 @@ test('a leader that proposes just in time costs little more than an offline one'
 })
 
 test('latency is measured even if slow blocks make the warm-up outlast the planned traffic', async () => {
-  const setup = { seed: 1, settings, validators: 4, network: 'lan', load: 'busy', blocks: 10 } as const
+  const unpaced = { ...settings, blockIntervalMs: 0 }
+  const setup = {
+    seed: 1,
+    settings: unpaced,
+    validators: 4,
+    network: 'lan',
+    load: 'busy',
+    blocks: 10,
+  } as const
   const { p50Ms } = await measureLatency({ ...setup, warmUpBlocks: 250 }, startingCases(1).framer)
   assert.ok(p50Ms > 15 && p50Ms < 30, `${p50Ms} ms`)
 })

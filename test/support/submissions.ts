@@ -82,6 +82,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     blockPace: { intervalMs: 0 },
     isBlockComing: () => false,
     isFollower: () => false,
+    publishesWithVote: () => false,
     validatorCount: () => 4,
     maxBytes: 100_000,
     verifySigned: () => false,
@@ -115,7 +116,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     batches.settle(event.height)
     renewal.renewIfDue()
     await batches.collect()
-    submissions.onFinal()
+    submissions.replan()
     admission.onFinal([...batchIds, ...removed])
     own.onFinal()
     await turn()

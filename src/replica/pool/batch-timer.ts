@@ -1,8 +1,10 @@
-// When a node publishes acknowledged messages as a batch: at once if it has published nothing in the last half block
-// interval, and otherwise with its next vote, at the end of its rest (block-rest.ts), or when that time ends.
+// Spaces out a node's batches (protocol O6). Every batch costs every node a signature check and a write, so on a busy chain
+// a validator publishes one per block: with its vote, or shortly before its rest ends (block-rest.ts). That batch arrives
+// just before the validators list their batches for the next block, so an earlier one would be final no sooner.
 //
-// Every batch costs every node signature checks and writes, and more than a few per block gain nothing. A batch that
-// goes with a vote is final soonest, because it arrives just before the validators list their batches for the next block.
+// This timer covers the other cases: an idle chain, where a batch leaves at once; a follower, which publishes twice per
+// block; and a block or a rest that takes long. The spacing counts from the node's last batch, so the first message after
+// a pause never waits.
 import type { Mempool } from '../../mempool/index.ts'
 import type { BlockInterval, Clock } from '../ports.ts'
 
@@ -11,9 +13,11 @@ export interface BatchTimerOptions {
   /** The shortest time between batches, except for those that go with a vote or end a rest. */
   readonly spacingMinMs: number
   readonly blockPace: BlockInterval
-  readonly rest?: { readonly isResting: boolean } | undefined
+  readonly rest?: { readonly isResting: boolean; readonly delaysHeight: boolean } | undefined
+  /** Whether this node's votes, or the ends of its rests, publish its batches. */
+  readonly publishesWithVote: () => boolean
   readonly validatorCount: () => number
-  readonly mempool: Pick<Mempool, 'pinnedBytes'>
+  readonly mempool: Pick<Mempool, 'pinnedBytes' | 'held'>
 }
 
 /** The time between batches has a cap, which grows with the validators beyond four, because every node processes the
@@ -41,8 +45,8 @@ export class BatchTimer {
     this.#cancel ??= this.#options.clock.schedule(this.#leftMs, this.#onDue)
   }
 
-  /** Call when a block is final and the pool has been updated, which may bring the next batch forward. */
-  onFinal(): void {
+  /** Call after a final block and at the end of a rest, which may bring the next batch forward. */
+  replan(): void {
     if (this.#cancel === undefined) return
     this.cancel()
     this.plan()
@@ -60,10 +64,17 @@ export class BatchTimer {
   }
 
   get #leftMs(): number {
-    const { clock, spacingMinMs, blockPace, validatorCount, mempool, rest } = this.#options
-    const capMs = mempool.pinnedBytes > 0 && rest?.isResting !== true ? spacingMax.busyMs : spacingMax.idleMs
+    const { clock, spacingMinMs } = this.#options
+    return Math.max(0, this.#lastBatchMs + Math.max(spacingMinMs, this.#spacingMs) - clock.elapsedMs())
+  }
+
+  get #spacingMs(): number {
+    const { blockPace, validatorCount, mempool, rest, publishesWithVote } = this.#options
+    // No block is on its way, so this batch starts one.
+    if (mempool.held().size === 0 && rest?.isResting !== true) return 0
+    const isWaitingForBlock = mempool.pinnedBytes > 0 && rest?.delaysHeight !== true
+    const capMs = isWaitingForBlock ? spacingMax.busyMs : spacingMax.idleMs
     const maxMs = capMs * Math.max(1, validatorCount() / spacingMax.validators)
-    const spacingMs = Math.max(spacingMinMs, Math.min(maxMs, blockPace.intervalMs / 2))
-    return Math.max(0, this.#lastBatchMs + spacingMs - clock.elapsedMs())
+    return Math.max(Math.min(maxMs, blockPace.intervalMs / 2), publishesWithVote() ? capMs : 0)
   }
 }

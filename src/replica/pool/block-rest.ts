@@ -1,6 +1,14 @@
-// Implements `blockIntervalMs` (protocol K3 Rest): once a height is being decided, this validator's pool does not start
-// the next one for that long. It still joins a height that others start. View timers start at a quorum of commitments, so
-// a rest never counts against a leader.
+// Paces a busy chain (protocol K3 Rest). Every block has a fixed cost, so blocks that run back to back use all CPU time at
+// almost any load. Once a height is being decided, a validator therefore *rests*: its pool does not start the next height
+// until the rest is over. It still joins a height that others start. View timers start at a quorum of commitments, so a
+// rest never counts against a leader.
+//
+// For example, with a rest of 30 ms on a LAN:
+//
+//    0 ms  a quorum has committed to height h, and the rest starts
+//   12 ms  block h is final
+//   26 ms  each node publishes the messages that it has acknowledged, as one batch
+//   30 ms  the validators list those batches in their commitments for h + 1
 //
 // The rest starts at an event that all validators see at about the same time. Counted from its own commitment, a
 // validator that was late once would stay late, and be missing from every block.
@@ -12,25 +20,43 @@ import type { Clock } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
 interface BlockRestOptions {
-  readonly intervalMs: number
+  /** The operator's `blockIntervalMs`. If it is undefined, the length of a rest depends on the block. */
+  readonly intervalMs: number | undefined
   readonly core: Pick<CoreState, 'context'>
-  readonly mempool: Pick<Mempool, 'inOrder' | 'stats'>
+  readonly mempool: Pick<Mempool, 'inOrder' | 'stats' | 'held' | 'logged'>
   readonly sets: Pick<ValidatorSets, 'next'>
-  readonly clock: Pick<Clock, 'schedule'>
+  readonly clock: Pick<Clock, 'schedule' | 'elapsedMs'>
+  /** The network's round trip to the other validators; 0 if it is unknown. */
+  readonly roundTripMs: () => number
   /** Called when a rest starts or runs out. */
   readonly onChange: () => void
-  /** Called just before a rest runs out, if it has delayed the current height. */
-  readonly onHeightDue: () => void
+  /** Called when this node must publish its batch to get it into the block that follows the rest. */
+  readonly onBatchDue: () => void
 }
 
+/** Without `blockIntervalMs`, each message of a block after the first lengthens the rest, up to a maximum. */
+const defaultRest = { perMessageMs: 10, maxMs: 30 }
+/** Time for the other validators to verify a batch and add it to their pools. */
+const admissionMs = 4
 /** The first `free` excess misses are chance. The rest then shrinks evenly, to nothing at `max`. That takes at most
  *  14 misses in a row, fewer than demote a validator (L2). */
 const excessMisses = { free: 2, max: 7 }
 
+/** The rest that belongs to one height. */
+interface Rest {
+  readonly height: Height
+  readonly startMs: number
+  /** Whether the previous rest was cut short. */
+  readonly isBehindOthers: boolean
+  /** A rest is `unsized` until its length is known, `holding` until this node's batch is due, and then `ending`. It is
+   *  `cut-short` if other validators start the next height while it is still `holding`. */
+  phase: 'unsized' | 'holding' | 'ending' | 'over' | 'cut-short'
+  hasVoted: boolean
+}
+
 export class BlockRest {
   readonly #options: BlockRestOptions
-  /** The height at which the last rest started. */
-  #height: Height = 0
+  #rest: Rest = { height: 0, startMs: 0, isBehindOthers: false, phase: 'over', hasVoted: false }
   #cancel: (() => void) | undefined
   /** Blocks without this validator's commitment, beyond the tolerated share. */
   #excess = 0
@@ -40,29 +66,44 @@ export class BlockRest {
   }
 
   get isResting(): boolean {
-    return this.#cancel !== undefined
+    return this.#rest.phase === 'holding' || this.#rest.phase === 'ending'
   }
 
   /** Whether the current height is the one that this validator is putting off. */
   get delaysHeight(): boolean {
-    return this.isResting && this.#options.core.context.height > this.#height
+    return this.isResting && this.#options.core.context.height > this.#rest.height
+  }
+
+  /** Whether this node's batch should wait for the end of the rest instead of leaving with the vote. It must not wait
+   *  if the other validators rest less, because it would then miss their next block. */
+  get holdsBatch(): boolean {
+    return this.#rest.phase === 'holding' && !this.#rest.isBehindOthers
   }
 
   /** Call with each output of the core. */
   onOutput(output: Output): void {
-    const { intervalMs, core, clock, onChange, onHeightDue } = this.#options
-    const height = heightBeingDecided(output)
-    if (height === undefined || height <= this.#height || core.context.voters.self === undefined) return
-    this.#height = height
-    this.stop()
-    const { free, max } = excessMisses
-    const restMs = intervalMs * Math.min(1, (max - this.#excess) / (max - free))
-    this.#cancel = clock.schedule(Math.ceil(restMs), () => {
-      if (this.delaysHeight) onHeightDue()
-      this.#cancel = undefined
+    const { intervalMs, core, clock, onChange } = this.#options
+    if (core.context.voters.self === undefined) return
+    const header =
+      output.kind === 'check-block' || output.kind === 'save-block' ? output.block.header : undefined
+    // The core arms a view's timer once a quorum has committed.
+    const decided =
+      output.kind === 'arm-timer' && 'view' in output.timer ? output.timer.height : header?.height
+    const joined = output.kind === 'make-commitment' && output.evenIfEmpty ? output.height : decided
+    if (joined !== undefined && joined > this.#rest.height && this.isResting) {
+      this.#end(this.#rest.phase === 'holding' ? 'cut-short' : 'over')
       onChange()
-    })
-    onChange()
+    }
+    if (decided !== undefined && decided > this.#rest.height) {
+      const isBehindOthers = this.#rest.phase === 'cut-short'
+      const startMs = clock.elapsedMs()
+      this.#rest = { height: decided, startMs, isBehindOthers, phase: 'unsized', hasVoted: false }
+    }
+    if (decided === this.#rest.height && this.#rest.phase === 'unsized') {
+      const lengthMs = intervalMs ?? (header && defaultRestMs(header.messageCount))
+      if (lengthMs !== undefined) this.#start(lengthMs)
+    }
+    if (output.kind === 'sign-vote' && output.body.height === this.#rest.height) this.#rest.hasVoted = true
   }
 
   /** Call when the pool may have grown, and after a rest has started. */
@@ -70,21 +111,62 @@ export class BlockRest {
     if (this.isResting && this.#isPoolFull()) this.stop()
   }
 
+  /** Call when a block is final and the pool has been updated. */
+  onFinal(block: Pick<Block, 'header' | 'commitments'>, batchCount: number): void {
+    const { intervalMs, mempool } = this.#options
+    if (block.header.height !== this.#rest.height) return
+    this.#countMiss(block)
+    // A program that sends a list and awaits its finality fills each block alone. A rest would only slow it down.
+    const isIdle = batchCount === 1 && mempool.held().size === 0 && mempool.logged.count === 0
+    if (intervalMs === undefined && isIdle && this.isResting) this.stop()
+  }
+
+  stop(): void {
+    this.#end('over')
+  }
+
+  #end(phase: 'over' | 'cut-short'): void {
+    this.#cancel?.()
+    this.#cancel = undefined
+    this.#rest.phase = phase
+  }
+
+  #start(fullMs: number): void {
+    const { core, clock, roundTripMs, onChange, onBatchDue } = this.#options
+    const rest = this.#rest
+    const { free, max } = excessMisses
+    const endMs = rest.startMs + fullMs * Math.min(1, (max - this.#excess) / (max - free))
+    // A block includes a batch only if other validators list it too, so it must reach them before their rests end.
+    const leadMs = core.context.leaders.length === 1 ? 0 : admissionMs + roundTripMs() / 2
+    const runAt = (atMs: number, action: () => void): void => {
+      const delayMs = Math.ceil(atMs - clock.elapsedMs())
+      if (delayMs > 0) this.#cancel = clock.schedule(delayMs, action)
+      else action()
+    }
+    rest.phase = 'holding'
+    runAt(endMs - leadMs, () => {
+      // If the vote is still to come, the batch leaves with it.
+      if (rest.hasVoted || this.delaysHeight) onBatchDue()
+      // The batch may have filled the pool, which ends the rest.
+      if (rest.phase === 'over') return
+      rest.phase = 'ending'
+      runAt(endMs, () => {
+        this.stop()
+        onChange()
+      })
+    })
+    if (this.isResting) onChange()
+  }
+
   /** A validator that rests longer than the others misses their blocks, so it shortens its rest until it is in most.
    *  The tolerated share of misses is below the half that raises an alarm. It is above the share of power that a block can
    *  omit, so validators cannot keep undercutting each other. Simply skipping the rest after a miss would let them do so in
    *  the crash model, where one validator can start a height. */
-  onFinal({ header, commitments }: Pick<Block, 'header' | 'commitments'>): void {
+  #countMiss({ commitments }: Pick<Block, 'commitments'>): void {
     const { self, thresholds } = this.#options.core.context.voters
-    if (header.height !== this.#height) return
     const tolerated = (thresholds.faultyMax / thresholds.powerTotal + 1 / 2) / 2
     const missed = commitments.some(({ validator }) => validator === self) ? 0 : 1
     this.#excess = Math.min(excessMisses.max, Math.max(0, this.#excess + missed - tolerated))
-  }
-
-  stop(): void {
-    this.#cancel?.()
-    this.#cancel = undefined
   }
 
   /** Half counts as full: batches keep arriving, and a client that limits its pending bytes may never fill a block. */
@@ -101,8 +183,6 @@ export class BlockRest {
   }
 }
 
-/** The height for which this output shows a quorum of commitments or a proposal. */
-function heightBeingDecided(output: Output): Height | undefined {
-  if (output.kind === 'check-block') return output.block.header.height
-  return output.kind === 'arm-timer' && 'view' in output.timer ? output.timer.height : undefined
+function defaultRestMs(messageCount: number): number {
+  return Math.min(defaultRest.maxMs, defaultRest.perMessageMs * Math.max(0, messageCount - 1))
 }

@@ -159,9 +159,9 @@ export class Submissions {
     return isAccepted ? accepted(ids, isNew ? new Set() : known) : { ...this.#shareFull(), stored: [] }
   }
 
-  /** Call when a block is final and the pool has been updated. */
-  onFinal(): void {
-    this.#timer.onFinal()
+  /** Call when a block is final and the pool has been updated, and when a rest starts or ends. */
+  replan(): void {
+    this.#timer.replan()
   }
 
   /** Call when this validator starts to vote for a block. Logged messages are sent with the vote, so that the other
@@ -170,9 +170,8 @@ export class Submissions {
     this.#publishLog(voteMaxMs)
   }
 
-  /** Call before this validator lists its batches after a rest. Logged messages would otherwise miss that block, and wait
-   *  for another rest. */
-  onHeightDue(): void {
+  /** Call shortly before a rest ends. Logged messages would otherwise miss the next block, and wait for another rest. */
+  onBatchDue(): void {
     this.#publishLog()
   }
 

@@ -10,7 +10,7 @@ import type { Clock } from '../ports.ts'
 export interface CommitmentTimingOptions {
   readonly core: Pick<CoreState, 'context'>
   readonly clock: Pick<Clock, 'elapsedMs'>
-  /** The typical round trip to the other validators; 0 if it is unknown. */
+  /** The network's round trip to the other validators; 0 if it is unknown. */
   readonly roundTripMs: () => number
   /** How long a leader waits for its own commitment before it proposes without it. */
   readonly patienceMs: number
@@ -21,8 +21,6 @@ export interface CommitmentTimingOptions {
 const signaturesPerRoundTrip = 4
 /** Nearer validators would gain a few milliseconds, which is not worth a second batch per block from each. */
 const roundTripMinMs = 50
-/** Busy nodes answer pings late, so their distance is the lowest round trip of this many heights. */
-const distanceHeights = 1_000
 /** Weight of the latest sample in the moving average. */
 const gain = 1 / 8
 
@@ -30,7 +28,6 @@ export class CommitmentTiming {
   readonly #options: CommitmentTimingOptions
   /** Mean time to persist and sign; undefined before the first signature. */
   #signingMs: number | undefined
-  #lowest: { readonly height: Height; readonly roundTripMs: number } | undefined
   /** Kept for a height, because the round trip takes a pass over all peers. */
   #verdict: { readonly height: Height; readonly isWorthwhile: boolean } | undefined
 
@@ -46,23 +43,12 @@ export class CommitmentTiming {
   }
 
   #judge(): boolean {
-    const { core, patienceMs } = this.#options
+    const { core, patienceMs, roundTripMs } = this.#options
     const { powers, thresholds } = core.context.nextVoters
     const [first = 0, second = 0] = powers.toSorted((a, b) => b - a)
     if (this.#signingMs === undefined || this.#signingMs >= patienceMs) return false
     if (!exceedsFaulty(thresholds, first + second)) return false
-    return this.#lowestRoundTripMs() > Math.max(roundTripMinMs, signaturesPerRoundTrip * this.#signingMs)
-  }
-
-  /** 0 until a round trip has been measured. */
-  #lowestRoundTripMs(): number {
-    const { height } = this.#options.core.context
-    const roundTripMs = this.#options.roundTripMs()
-    const lowest = this.#lowest
-    const isLowest =
-      lowest === undefined || roundTripMs < lowest.roundTripMs || height > lowest.height + distanceHeights
-    if (isLowest && roundTripMs > 0) this.#lowest = { height, roundTripMs }
-    return this.#lowest?.roundTripMs ?? 0
+    return roundTripMs() > Math.max(roundTripMinMs, signaturesPerRoundTrip * this.#signingMs)
   }
 
   /** Call before the writes that a signature needs, and call the result when the signature is on disk. */

@@ -26,7 +26,7 @@ export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
   readonly turns?: Pick<LeaderTurns, 'onCommitment'> | undefined
-  readonly rest?: Pick<BlockRest, 'onOutput'> | undefined
+  readonly rest?: Pick<BlockRest, 'onOutput' | 'holdsBatch'> | undefined
   readonly timing?: Pick<CommitmentTiming, 'isWorthwhile' | 'startSigning'> | undefined
   readonly batches: Pick<HeldBatches, 'keep' | 'save'>
   readonly commitments: PoolCommitments
@@ -107,6 +107,7 @@ export class Outputs {
 
   /** Whether batches that are sent with this vote are just in time for the next block. */
   #takesBatches({ kind }: Pick<Vote, 'kind'>): boolean {
+    if (this.#options.rest?.holdsBatch === true) return false
     return kind === 'notarize' || (kind === 'finalize' && this.#options.timing?.isWorthwhile === true)
   }
 

@@ -23,7 +23,7 @@ export default [
   },
   {
     name: 'rest-ends-without-the-log',
-    patch: { file: 'replica/pool/block-rest.ts', from: 'if (this.delaysHeight) onHeightDue()', to: '' },
+    patch: { file: 'replica/pool/block-rest.ts', from: 'rest.hasVoted || this.delaysHeight', to: 'false' },
     killedBy: 'a message that a sole validator logs during a rest is in the next block',
   },
   {
@@ -38,12 +38,37 @@ export default [
   },
   {
     name: 'rest-holds-batches',
-    patch: { file: 'replica/pool/batch-timer.ts', from: ' && rest?.isResting !== true', to: '' },
+    patch: { file: 'replica/pool/batch-timer.ts', from: ' && rest?.delaysHeight !== true', to: '' },
     killedBy: 'with a block interval, a message on a LAN is overtaken only',
   },
   {
     name: 'rest-starts-repair',
     patch: { file: 'replica/peers/gossip-repair.ts', from: 'rest?.delaysHeight === true', to: 'false' },
     killedBy: 'neither speeds up the others nor makes them repair',
+  },
+  {
+    name: 'batch-leaves-as-rest-ends',
+    patch: { file: 'replica/pool/block-rest.ts', from: 'admissionMs + roundTripMs() / 2', to: '0' },
+    killedBy: 'a batch is in the block that it has waited for',
+  },
+  {
+    name: 'batch-lead-ignores-distance',
+    patch: { file: 'replica/pool/block-rest.ts', from: ' + roundTripMs() / 2', to: '' },
+    killedBy: 'a batch is in the block that it has waited for',
+  },
+  {
+    name: 'batch-held-while-others-go-on',
+    patch: { file: 'replica/pool/block-rest.ts', from: ' && !this.#rest.isBehindOthers', to: '' },
+    killedBy: 'a batch leaves with the vote after others have cut a rest short',
+  },
+  {
+    name: 'lone-sender-of-lists-rests',
+    patch: { file: 'replica/pool/block-rest.ts', from: 'batchCount === 1', to: 'false' },
+    killedBy: 'the default pace does not slow a lone loop',
+  },
+  {
+    name: 'second-batch-per-block',
+    patch: { file: 'replica/pool/batch-timer.ts', from: 'publishesWithVote() ? capMs : 0', to: '0' },
+    killedBy: 'a busy chain makes a block every 30 ms, with one batch per validator',
   },
 ] satisfies Mutant[]

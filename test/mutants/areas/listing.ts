@@ -257,7 +257,7 @@ export default [
   {
     name: 'busy-taken-for-distant',
     patch: {
-      file: 'replica/voting/commitment-timing.ts',
+      file: 'replica/peers/round-trip.ts',
       from: 'roundTripMs < lowest.roundTripMs ||',
       to: 'true ||',
     },

@@ -70,7 +70,7 @@ test('a vote does not wait for an append, whose entry a later write deletes', as
 })
 
 test('a logged message is pending for clients, but is no work for consensus', async () => {
-  const { submissions, mempool, published, finalize } = await aBusyNode()
+  const { submissions, mempool, published, finalize } = await aBusyNode({ spacingMinMs: 50 })
   const keys = new PendingKeys(mempool, sha256)
   await submissions.submit([messageOf(1)])
   await finalize({ batches: published })
@@ -263,12 +263,11 @@ test('a batch is due half a block interval after the last, within the configured
   }
 })
 
-test('once its batches are final, a node takes a long interval for an idle chain, and waits less', async () => {
+test('once the pool is empty, logged messages leave at once', async () => {
   const { submissions, clock, published, finalize } = await aBusyNode()
   await submissions.submit([messageOf(1)])
-  await finalize({ batches: published })
-  await clock.pass(49)
   assert.equal(published.length, 1)
-  await clock.pass(1)
+  await finalize({ batches: published })
+  await clock.pass(0)
   assert.equal(published.length, 2)
 })

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
+import { lowestRoundTrip } from '../../../../src/replica/peers/round-trip.ts'
 import { CommitmentTiming } from '../../../../src/replica/voting/commitment-timing.ts'
 
 /** Returns whether signing last is worthwhile at each height, given that height's round trip. */
@@ -12,7 +13,7 @@ function verdictsOf(...samples: (readonly [height: number, roundTripMs: number])
   const timing = new CommitmentTiming({
     core: { context },
     clock: { elapsedMs: () => 0 },
-    roundTripMs: () => roundTripMs,
+    roundTripMs: lowestRoundTrip({ context }, () => roundTripMs),
     patienceMs: Number.POSITIVE_INFINITY,
   })
   timing.startSigning()()
