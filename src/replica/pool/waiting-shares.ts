@@ -7,7 +7,7 @@
 // messages, because a batch waits for this node's earlier batches in each of its namespaces.
 import { chargeOf } from '../../mempool/index.ts'
 import type { Batch, BatchId } from '../../types/index.ts'
-import type { Pending } from './prepared.ts'
+import { type Pending, sizeOfAll } from './prepared.ts'
 
 /** During a backlog, a namespace gets its own batches if its new messages fill this fraction of a batch. The threshold
  *  keeps the number of batches small. */
@@ -20,6 +20,9 @@ const backlogRatio = 4
  *  submit to a quiet namespace. It is below 2, where the node refuses all clients' messages, so that a new client finds
  *  capacity. */
 const clientsPart = 3 / 2
+
+/** A backlog never refuses a client that would have at most this much pending. */
+const littleBytes = 64 * 1024
 
 type Namespace = string | undefined
 
@@ -89,6 +92,12 @@ export class WaitingShares {
       this.#namespaces.remove(namespaces)
       this.#clients.remove(clients)
     }
+  }
+
+  /** Whether the client would still have almost nothing pending with these messages. */
+  hasLittlePending(items: readonly Pending[]): boolean {
+    const client = items[0]?.client
+    return client !== undefined && this.#clients.get(client) + sizeOfAll(items) <= littleBytes
   }
 
   /** Whether the client and every namespace of the messages are below their fair shares. */

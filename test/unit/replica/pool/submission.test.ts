@@ -97,6 +97,22 @@ test('while the backlog is too long, clients are asked to retry; known messages 
   assert.equal((await submit()).kind, 'accepted')
 })
 
+test('a client with almost nothing pending is accepted, however far a burst has overshot the limit', async () => {
+  const { submissions, own, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
+  Object.defineProperty(mempool, 'pinnedBytes', { value: 30 * 1024 * 1024 })
+  let [nowMs, timestamp] = [0, 0]
+  clock.elapsedMs = () => nowMs
+  for (; nowMs <= 1_000; nowMs += 100) own.onFinal()
+  const submit = async (client, bytes) =>
+    (await submissions.submit([{ data: Buffer.alloc(bytes), timestamp: ++timestamp }], 'client', { client }))
+      .kind
+  assert.equal(await submit('bulk', 70_000), 'refused')
+  assert.equal(await submit('shop', 40_000), 'accepted')
+  assert.equal(await submit('shop', 40_000), 'refused')
+  assert.equal(await submit('shop', 100), 'accepted')
+  assert.equal(await submit('other shop', 40_000), 'accepted')
+})
+
 test('messages that reached the chain in another node’s batch count as taken', async () => {
   const sizeBytes = 100_000
   const { submissions, own, mempool, clock } = await aPoolNode()
