@@ -62,6 +62,10 @@ class Duplicates:
             self._note((each, entry.since) for each in entry.open)
         self._note(entry.earlier.items())
 
+    def note_expired(self, entry: QueueEntry, ids: Iterable[str]) -> None:
+        """These messages have left the queue with an unknown outcome."""
+        self._note((each, entry.earlier.get(each, entry.since)) for each in ids)
+
     def note_acknowledged(self, call: Submission) -> None:
         """The call has failed after these messages, so its caller may repeat all of it."""
         start = max(0, call.sent_count - _MAX_RETRIES)

@@ -332,6 +332,8 @@ class Queue:
                 error.index = entry.start + [each.id for each in entry.messages].index(own[0])
                 self.end(entry.call, error)
             self.expired.update((each, cause) for each in own if each in self.awaited or not entry.has_failed)
+            # The refusal of a later call with these messages must not say that they were never stored.
+            self.duplicates.note_expired(entry, own)
             unawaited += self._unawaited(entry, own)
             expired += own
         while len(self.expired) > _MAX_EXPIRED:

@@ -44,7 +44,7 @@ from ._watcher import Watcher
 _FRESH_SECONDS = 10
 # The longest pause between two sweeps, and the pause before another handshake while nobody waits.
 _BACKGROUND_SECONDS = 1
-# A review visits every entry, so a long queue is reviewed less often. This keeps it to a few percent of a core.
+# A review visits every entry that is due, so a long backlog is reviewed less often.
 _REVIEW_SECONDS_PER_ENTRY = 0.0004
 _MAY_MISS_REPEATS = (
     'may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; '
@@ -109,7 +109,8 @@ class Writer:
             if link and link.held and self._watching is None:
                 self._watching = self._start(self._watch())
             if time.monotonic() >= self._review_at:
-                self._review_at = time.monotonic() + max(POLL_SECONDS, _REVIEW_SECONDS_PER_ENTRY * len(queue.entries))
+                interval = _REVIEW_SECONDS_PER_ENTRY * len(link.due if link else queue.entries)
+                self._review_at = time.monotonic() + min(max(POLL_SECONDS, interval), STALL_SECONDS)
                 await self._review()
             elif link is None:
                 nodes = [each for each in self._failover.nodes if self._may_try(each)]

@@ -183,7 +183,10 @@ export class Queue {
     this.#withdraw(entry, indexes, 'expired')
     const isEmpty = entry.open.length === 0
     const isAffected = ({ goal, at }: Caller) => (at === undefined ? goal !== 'flush' : expired.has(at))
-    const error = outcomeUnknown(reason, idsOf([{ entry, indexes }]))
+    const ids = idsOf([{ entry, indexes }])
+    // The refusal of a later call with these messages must not say that they were never stored.
+    this.remember({ ids, since: entry.since })
+    const error = outcomeUnknown(reason, ids)
     for (const caller of entry.callers) if (isEmpty || isAffected(caller)) this.leave(entry, caller, error)
     if (isEmpty) this.#remove(entry)
   }
