@@ -48,6 +48,13 @@ const overheadBytes = { message: 300, block: 3_000, validator: 750 }
 const blocksAheadMax = 2
 const defaultBurstMs = { named: 3_600_000, anonymous: 30_000 }
 
+/** How many messages of one size a daily quota pays for, on a chain of up to four validators. `alone`: if each causes a
+ *  block. `inLists`: if so many share a block that its cost does not matter. */
+export function messagesPerDayOf(bytesPerDay: number, sizeBytes: number): { alone: number; inLists: number } {
+  const costBytes = sizeBytes + overheadBytes.message
+  return { alone: bytesPerDay / (costBytes + overheadBytes.block), inLists: bytesPerDay / costBytes }
+}
+
 export class Account {
   readonly name: string
   readonly isAnonymous: boolean

@@ -127,6 +127,12 @@ test('an edit grants no right that it does not name, and prints the rights that 
   assert.match(await run('set narrow --bytes-per-day 9 --namespace notes'), /write 9 bytes\/day to notes\./)
   assert.match(await run('set acme --bytes-per-day 0'), /and write nothing\./)
   assert.match(await run('set acme --bytes-per-day 5kB'), /write 5,000 bytes\/day to acme\/\*\./)
+  assert.match(
+    await run('set acme --bytes-per-day 1GB'),
+    /sustains 3\.3 single messages\/s of 200 bytes, or 23 in long lists\./,
+  )
+  assert.match(await run('set acme --bytes-per-day 100kB'), /sustains 28 single messages\/day .* or 200 in/)
+  assert.doesNotMatch(await run('set acme --bytes-per-day unlimited'), /sustains/)
   assert.match(await run('set anonymousPeers --bytes-per-day 1kB'), /It may write 1,000 bytes\/day/)
 })
 

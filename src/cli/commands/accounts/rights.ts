@@ -1,5 +1,5 @@
 // Keeps an edit of an account to the rights that it names, and describes the rights that result.
-import { grants, type Terms } from '../../../accounts/index.ts'
+import { grants, messagesPerDayOf, type Terms } from '../../../accounts/index.ts'
 import { UsageError } from '../../errors.ts'
 import { formatText, shellWord } from '../../format.ts'
 import type { FieldChanges } from './entry-edits.ts'
@@ -25,7 +25,11 @@ export function requireNamedRights(name: string, changes: FieldChanges, before: 
     )
 }
 
-/** Such as `It may read acme/*, and write 1,000 bytes/day to acme/*.` */
+/** The size of the messages for which a quota's rate is given. */
+const exampleBytes = 200
+const secondsPerDay = 86_400
+
+/** Such as `It may read acme/*, and write 1,000 bytes/day to acme/*.`, followed by the rate that this quota sustains. */
 export function rightsText(name: string, terms: Terms): string {
   const { read = 'none', namespaces, bytesPerDay, monitor } = terms
   const quota = bytesPerDay === undefined ? 'without limit' : `${bytesPerDay.toLocaleString('en')} bytes/day`
@@ -33,7 +37,17 @@ export function rightsText(name: string, terms: Terms): string {
   if (name === 'anonymousPeers') return `It may ${writes}.`
   const readable = { none: 'no messages', own: namespacesText(namespaces), all: 'everything' }[read]
   const metrics = monitor === 'on' && read !== 'all' ? 'metrics and ' : ''
-  return formatText(`It may read ${metrics}${readable}, and ${writes}.`)
+  const rate = bytesPerDay === undefined || bytesPerDay === 0 ? '' : ` ${sustainedText(bytesPerDay)}`
+  return formatText(`It may read ${metrics}${readable}, and ${writes}.${rate}`)
+}
+
+/** A quota in bytes looks far larger than it is, because a message that is sent alone also pays for its block. */
+function sustainedText(bytesPerDay: number): string {
+  const { alone, inLists } = messagesPerDayOf(bytesPerDay, exampleBytes)
+  const [unit, perDay] = alone < secondsPerDay ? ['day', 1] : ['s', secondsPerDay]
+  const text = (count: number) =>
+    (count / perDay).toLocaleString('en', { maximumSignificantDigits: 2, roundingMode: 'floor' })
+  return `With up to four validators, that sustains ${text(alone)} single messages/${unit} of ${exampleBytes} bytes, or ${text(inLists)} in long lists.`
 }
 
 /** Quotes a name that would look like several. */
