@@ -32,7 +32,7 @@ type Source = Pick<ApiPorts, 'tipHeight' | 'onFinalBlock' | 'block'>
 export class BlockWaits {
   readonly #source: Source
   readonly #room: () => number
-  readonly #waits = new Waits(Number.POSITIVE_INFINITY)
+  readonly #waits = new Waits(() => Number.POSITIVE_INFINITY)
   readonly #quietMsPerWait: number
   /** The number of held requests, by client. */
   readonly #heldCounts = new Map<string, number>()
@@ -44,6 +44,10 @@ export class BlockWaits {
     this.#source = source
     this.#room = room
     this.#quietMsPerWait = 1_000 / (quietShare * requestsPerSecond)
+  }
+
+  get count(): number {
+    return this.#waits.count
   }
 
   /** Whether one more connection may be held open, by a long poll or by a stream. */

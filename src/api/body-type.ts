@@ -1,7 +1,7 @@
 // Checks a request's Content-Type, accepting the common aliases of each media type, and its Content-Encoding.
 import type { FastifyInstance } from 'fastify'
 import { memoizeLast } from '../util/memoize-last.ts'
-import { ApiError } from './errors.ts'
+import { ApiError, quoted } from './errors.ts'
 
 export const jsonType = 'application/json'
 /** Newline-delimited JSON. */
@@ -10,8 +10,6 @@ export const linesType = 'application/x-ndjson'
 const jsonTypes = /^(application|text)\/([^\s;/]+\+)?json$/
 const linesTypes = /^application\/(x-)?(ndjson|jsonl|json-?lines)$/
 const compressions = /^\s*(x-)?(gzip|deflate|br|zstd|compress)\b/i
-/** Maximum length of a client's header value quoted in an error message. */
-const shownLength = 100
 
 /** Normalizes each request's Content-Type to one that its route declares, or refuses the request before reading the
  *  body. */
@@ -47,7 +45,7 @@ export function charsetOf(contentType: string | undefined): string | undefined {
 
 export function unsupportedMediaType(types: readonly string[], sent?: string): ApiError {
   const wanted = types.map((type) => `"Content-Type: ${type}"`).join(' or ')
-  const instead = sent === undefined ? '' : `, got ${JSON.stringify(sent.slice(0, shownLength))}`
+  const instead = sent === undefined ? '' : `, got ${quoted(sent)}`
   return new ApiError('unsupported-media-type', `The request requires the header ${wanted}${instead}.`)
 }
 
@@ -56,7 +54,7 @@ function noBody(): ApiError {
 }
 
 export function compressedBody(encoding: string | undefined): ApiError {
-  const named = JSON.stringify(encoding?.slice(0, shownLength))
+  const named = quoted(encoding ?? '')
   return new ApiError(
     'unsupported-media-type',
     `The body is compressed (Content-Encoding ${named}); send it uncompressed.`,

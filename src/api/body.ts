@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream'
 import { ByteCollector } from '../util/byte-collector.ts'
 import type { BodyBudget } from './budget/write-budget.ts'
 import { smallBytes } from './budget/write-queue.ts'
-import { takeBuffer } from './compact-request.ts'
+import { CompactRequest, takeBuffer } from './compact-request.ts'
 import { ApiError } from './errors.ts'
 
 /** Half of 200 kbit/s. */
@@ -32,13 +32,28 @@ export class BodyReader {
     this.#restMs = timeouts.lineMs
   }
 
-  /** Reads the whole body. Throws `ApiError` if it exceeds `maxBytes` or the budget, times out or is truncated. Uses
-   *  events, which cost half as much as async iteration for a small message.
+  /** Reads the whole body. Throws `ApiError` if it exceeds `maxBytes` or the budget, times out or is truncated.
    *  @param onStart called once the initial checks have passed. */
-  read(payload: Readable, announcedBytes: number, maxBytes: number, onStart = () => {}): Promise<Buffer> {
+  async read(
+    payload: Readable,
+    announcedBytes: number,
+    maxBytes: number,
+    onStart = () => {},
+  ): Promise<Buffer> {
+    if (announcedBytes > maxBytes) throw tooLarge(maxBytes)
+    if (announcedBytes > smallBytes && !this.#budget.hasRoom(announcedBytes)) throw busy()
+    if (payload.destroyed) throw cutOff()
+    onStart()
+    const body = payload instanceof CompactRequest ? payload.takeWholeBody() : undefined
+    if (body === undefined) return this.#collect(payload, maxBytes)
+    if (body.length > maxBytes) throw tooLarge(maxBytes)
+    this.hold(body.length)
+    return body
+  }
+
+  /** Reads a body that is still arriving. Events cost half as much as async iteration. */
+  #collect(payload: Readable, maxBytes: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      if (announcedBytes > maxBytes) return reject(tooLarge(maxBytes))
-      if (announcedBytes > smallBytes && !this.#budget.hasRoom(announcedBytes)) return reject(busy())
       const body = new ByteCollector()
       let received = 0
       const settle = (error?: unknown): void => {
@@ -69,7 +84,6 @@ export class BodyReader {
         receivedBefore = received
       }
       let timer = setTimeout(onTimeout, wholeMs)
-      onStart()
       payload.on('data', onData).on('end', onEnd).on('error', onCut).on('close', onCut)
     })
   }

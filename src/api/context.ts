@@ -1,7 +1,7 @@
 // State shared by a server's routes, and helpers that read request bodies within its limits.
 import type { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { weighJson } from '../codec/index.ts'
+import { isReserved, weighJson } from '../codec/index.ts'
 import type { Message } from '../types/index.ts'
 import { BodyReader, parseJson } from './body.ts'
 import type { BlockWaits } from './block-waits.ts'
@@ -15,6 +15,7 @@ import { ApiError, errorOfRefusal } from './errors.ts'
 import type { ApiOptions } from './options.ts'
 import type { Accepted, ApiPorts } from './ports.ts'
 import type { RateLimiter } from './rate-limit.ts'
+import type { StateLookups } from './state-lookups.ts'
 import type { LiveClients } from './stream/live.ts'
 import type { PendingReaders } from './stream/pending.ts'
 import type { StreamReaders } from './stream/readers.ts'
@@ -46,6 +47,7 @@ export interface ApiContext {
   /** Queue of NDJSON uploads waiting for mempool capacity. */
   readonly roomLine: WaitingLine
   readonly finality: FinalityWaiters
+  readonly lookups: StateLookups
   readonly tickets: Tickets
   readonly readers: StreamReaders
   readonly live: LiveClients
@@ -130,43 +132,57 @@ export async function readRawBody(
   return body
 }
 
+/** Reads and parses a JSON body. */
+export async function readJsonBody(
+  context: ApiContext,
+  request: FastifyRequest,
+  payload: Readable,
+): Promise<unknown> {
+  const charge = createBodyCharge(context, request)
+  const body = await readWholeBody(context, request, payload, charge)
+  const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
+  const costBytes = costOfJson(body.length, parts)
+  // The body's actual bytes are already charged.
+  charge.add(costBytes - body.length)
+  if (excess !== undefined) throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
+  // Refusing a large body now would waste the work of reading and weighing it, at each of its client's retries. A small
+  // one has passed no check yet.
+  if (body.length > smallBytes) request.bodyReader?.overdraw(costBytes - body.length)
+  else request.bodyReader?.hold(costBytes - body.length)
+  const due = turnToParse(context, request, costBytes)
+  if (due !== undefined) await due
+  return parseJson(body, 'The body')
+}
+
 /** Lets the routes of a scope accept JSON bodies. */
 export function readJsonBodies(scope: FastifyInstance, context: ApiContext): void {
   nameBodyTypes(scope)
-  scope.addContentTypeParser(jsonType, async (request: FastifyRequest, payload: Readable) => {
-    const charge = createBodyCharge(context, request)
-    const body = await readWholeBody(context, request, payload, charge)
-    const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
-    const costBytes = costOfJson(body.length, parts)
-    // The body's actual bytes are already charged.
-    charge.add(costBytes - body.length)
-    if (excess !== undefined)
-      throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
-    // Refusing a large body now would waste the work of reading and weighing it, at each of its client's retries. A small
-    // one has passed no check yet.
-    if (body.length > smallBytes) request.bodyReader?.overdraw(costBytes - body.length)
-    else request.bodyReader?.hold(costBytes - body.length)
-    const due = turnToParse(context, request, costBytes)
-    if (due !== undefined) await due
-    return parseJson(body, 'The body')
-  })
+  scope.addContentTypeParser(jsonType, (request: FastifyRequest, payload: Readable) =>
+    readJsonBody(context, request, payload),
+  )
+}
+
+interface SubmitOptions {
+  readonly isGroup?: boolean
+  readonly since?: number | undefined
+  readonly hasReceipt?: boolean
 }
 
 /** Submits the messages of a body that was read whole, and ends its turn. @throws ApiError if they are refused. */
 export async function submitBody(
-  { ports, writes }: ApiContext,
+  { ports, writes, limiter, options }: ApiContext,
   { clientAddress: address, caller, write }: FastifyRequest,
   messages: readonly Message[],
-  how: { readonly isGroup?: boolean; readonly since?: number | undefined } = {},
+  { isGroup = false, since, hasReceipt = false }: SubmitOptions = {},
 ): Promise<Accepted> {
-  const submission = await ports.submitMessages(messages, {
-    address,
-    caller,
-    since: how.since,
-    isGroup: how.isGroup === true,
-  })
-  writes.note(write?.costBytes ?? 0, address, submission)
+  const costBytes = write?.costBytes ?? 0
+  const submission = await ports.submitMessages(messages, { address, caller, since, isGroup })
+  writes.note(costBytes, address, submission)
   write?.turn.end()
   if (submission.kind === 'refused') throw errorOfRefusal(submission)
+  // These take more work than their size shows: a batch of their own, a signature, or a read from the disk.
+  const isCostly =
+    isGroup || hasReceipt || Boolean(submission.duplicates?.length) || messages.some(isReserved)
+  if (!isCostly) limiter?.refundWrite(address, costBytes, options.now())
   return submission
 }

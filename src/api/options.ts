@@ -16,6 +16,9 @@ export interface RateLimit {
   readonly requestsPerSecond: number
   /** Requests allowed in a burst after an idle period. */
   readonly burst: number
+  /** Sustained small writes/s per address, if that is more than `requestsPerSecond`. Such a write counts as a fraction of
+   *  a request, but never as less than its share of 16 KiB. */
+  readonly smallWritesPerSecond?: number
 }
 
 export interface ReplyTime {
@@ -95,7 +98,11 @@ export interface ApiOptions {
   readonly logger?: FastifyBaseLogger
 }
 
-export const defaultRateLimit: RateLimit = { requestsPerSecond: 200, burst: 1_000 }
+export const defaultRateLimit: RateLimit = {
+  requestsPerSecond: 200,
+  burst: 1_000,
+  smallWritesPerSecond: 2_000,
+}
 
 export const defaultApiOptions: ApiOptions = {
   surface: 'all',

@@ -39,6 +39,14 @@ export class RateLimiter {
     if (tokens > 0) this.#bucketOf(address, nowMs).charge(tokens, nowMs)
   }
 
+  /** Returns most of the token that a write has taken, if the write was small. */
+  refundWrite(address: string, costBytes: number, nowMs: number): void {
+    const { requestsPerSecond, smallWritesPerSecond = requestsPerSecond } = this.#limit
+    const tokens = Math.max(requestsPerSecond / smallWritesPerSecond, costBytes / bodyBytesPerToken)
+    // A client that is exempt has no bucket.
+    if (tokens < 1) this.#buckets.get(subscriberOf(address))?.charge(tokens - 1, nowMs)
+  }
+
   #secondsUntilToken(balance: number): number {
     return Math.max(1, Math.ceil((1 - balance) / this.#limit.requestsPerSecond))
   }

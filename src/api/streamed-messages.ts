@@ -39,13 +39,13 @@ const isMessageInput = compileSchema<MessageInput>({ $ref: 'MessageInput#' })
  *  @throws ApiError with the line's index and the ids accepted before its group. */
 export async function submitLines(
   context: ApiContext,
-  request: FastifyRequest<{ Body: unknown; Querystring: { wait?: 'final' } }>,
+  request: FastifyRequest,
   { payload, response, since }: { payload: Readable; response: ServerResponse; since: number | undefined },
 ): Promise<Accepted> {
-  const stream = new MessageStream(context, request as FastifyRequest, response, since)
+  const stream = new MessageStream(context, request, response, since)
   try {
     askForBody(request.raw)
-    await stream.take(payload, createBodyReader(context, request as FastifyRequest))
+    await stream.take(payload, createBodyReader(context, request))
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const location = error.code === 'message-too-large' ? { index: stream.lineCount } : {}

@@ -4,15 +4,17 @@ import type { ServerResponse } from 'node:http'
 import type { Caller, Need } from '../accounts/index.ts'
 import type { MessageId } from '../types/index.ts'
 import type { FinalBlockEvent, MessageState, SubmissionPort } from './ports.ts'
+import { StateLookups } from './state-lookups.ts'
 
 /** The open waits of a server. */
 export class Waits {
-  readonly #maxWaiting: number
+  readonly #room: () => number
   readonly #open = new Set<() => void>()
   #isClosed = false
 
-  constructor(maxWaiting: number) {
-    this.#maxWaiting = maxWaiting
+  /** @param room how many requests may wait now. */
+  constructor(room: () => number) {
+    this.#room = room
   }
 
   get count(): number {
@@ -24,7 +26,7 @@ export class Waits {
     context: { readonly response: ServerResponse; readonly timeoutMs: number },
     wait: (signal: AbortSignal) => Promise<T>,
   ): Promise<T | undefined> {
-    if (this.#isClosed || this.#open.size >= this.#maxWaiting) return undefined
+    if (this.#isClosed || this.#open.size >= this.#room()) return undefined
     const controller = new AbortController()
     const end = (): void => controller.abort()
     const timer = setTimeout(end, context.timeoutMs)
@@ -95,6 +97,7 @@ interface Waiter {
 /** Wakes requests that wait for finality, using a single subscription. A final block costs one lookup per message. */
 export class FinalityWaiters {
   readonly #submission: SubmissionPort
+  readonly #lookups: StateLookups
   readonly #maxMessages: number
   readonly #waitersById = new Map<MessageId, Set<Waiter>>()
   #waitedCount = 0
@@ -102,6 +105,7 @@ export class FinalityWaiters {
 
   constructor(submission: SubmissionPort, maxMessages: number) {
     this.#submission = submission
+    this.#lookups = new StateLookups(submission)
     this.#maxMessages = maxMessages
   }
 
@@ -142,7 +146,7 @@ export class FinalityWaiters {
 
   async #poll(waiter: Waiter): Promise<void> {
     const ids = [...waiter.open]
-    const states = await this.#submission.messageStates(ids)
+    const states = await this.#lookups.statesOf(ids)
     for (const [index, id] of ids.entries()) {
       const state = states[index]
       if (state !== undefined && state.state !== 'pending' && state.state !== 'unknown')

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { assertOneSequence, idOf, isSettled, sequenceOf, statusOf } from '../support/chains.ts'
+import { waitForReady } from '../support/cluster.ts'
 import { commandFile } from '../support/command.ts'
+import { Pipeline, postText } from '../support/pipeline.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
@@ -33,6 +35,33 @@ test('1,582 real messages spread over four nodes at once are final on all, in on
   assert.equal(after.finalHeight, before.finalHeight)
   assert.equal(after.finalBlockId, before.finalBlockId)
   assertNoErrors(t, network)
+})
+
+test('1,582 real messages, one per request, are final once and in order although their node is killed', async (t) => {
+  const network = await TestNetwork.running(t)
+  const node = network.node(0)
+  const port = Number(new URL(node.url).port)
+  const requests = lines.map((line) =>
+    postText('/v1/messages', { data: Buffer.from(line, 'hex').toString('base64') }),
+  )
+  let pipeline = new Pipeline(port)
+  t.after(() => pipeline.close())
+  for (let at = 0; at < requests.length; at += 50) {
+    const some = requests.slice(at, at + 50)
+    if (at === 800) {
+      // The first half is acknowledged and is never sent again. The fate of the second is unknown, so it is repeated.
+      const acknowledged = pipeline.send(some.splice(0, 25))
+      pipeline.send(some).catch(() => undefined)
+      await acknowledged
+      await node.kill()
+      await node.start()
+      await waitForReady(node.url)
+      pipeline = new Pipeline(port)
+    }
+    for (const { status, body } of await pipeline.send(some)) assert.equal(status, 202, body)
+  }
+  await waitFor('all messages are final everywhere', () => isSettled(network.nodes, 1))
+  assert.deepEqual(sequenceOf(await assertOneSequence(network.nodes, ids)), ids)
 })
 
 /** Sends as a user does, with `diseq send --hex -`. Returns the printed ids. */

@@ -1,15 +1,17 @@
 // The original DISEQ's routes, with the same status codes and byte-identical responses. Where the original rejected a
 // request, crashed or responded incorrectly, we return a one-sentence error. All responses are text/plain, even JSON.
 // `/commit` and `/propose` are in `signed.ts`.
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { Message } from '../../types/index.ts'
 import { endTurn, readerOf, takeTurn } from '../budget/requests.ts'
-import { type ApiContext, submitBody } from '../context.ts'
+import { type ApiContext, readRawBody, submitBody } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
 import { bytesOf } from '../pieces.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
 import { jsonBodySteps, readJsonBytes, schemaOfShape } from '../strict-json.ts'
+import { addWriteRoute } from '../write-route.ts'
 import {
   asText,
   listReply,
@@ -47,17 +49,17 @@ function addSchedule(scope: FastifyInstance, context: ApiContext): void {
     response: { 200: plain('Accepted.', { pattern: '^\\[Ok\\] Message is being sequenced: Message \\{' }) },
     refusals: [...bodyProblems, 'message-too-large', 'over-quota', 'no-validator', 'pool-full', 'not-ready'],
   })
-  scope.post(
-    '/schedule',
-    { ...route, config: { ...route.config, shows: 'write' } },
-    async (request, reply) => {
-      const steps = jsonBodySteps(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
-      const read = await parseInTurn(reply, steps)
-      const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
-      await submitBody(context, request, [message])
-      return asText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
-    },
-  )
+  addWriteRoute(scope, { ...route, url: '/schedule' }, async (request, reply) => {
+    const message = await readMessage(request, reply)
+    await submitBody(context, request, [message])
+    return asText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
+  })
+
+  async function readMessage(request: FastifyRequest, reply: FastifyReply): Promise<Message> {
+    const body = await readRawBody(context, request, request.raw)
+    const read = await parseInTurn(reply, jsonBodySteps(body, messageShape, ports.limits().maxMessageBytes))
+    return readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
+  }
 }
 
 function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {

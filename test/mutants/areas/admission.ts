@@ -153,4 +153,14 @@ export default [
     patch: { file: 'network/gossip/gossip-options.ts', from: '    decodeRpcLimits,\n', to: '' },
     killedBy: 'an envelope may have two control lists of a kind for each topic',
   },
+  {
+    name: 'costly-write-refunded',
+    patch: { file: 'api/context.ts', from: 'if (!isCostly) limiter', to: 'limiter' },
+    killedBy: 'count as whole requests',
+  },
+  {
+    name: 'waits-not-counted-as-held',
+    patch: { file: 'api/server.ts', from: ' - context.waits.count', to: '' },
+    killedBy: 'streams and waits for finality together leave connections free',
+  },
 ] satisfies readonly Mutant[]

@@ -78,7 +78,7 @@ const untilAborted = (signal: AbortSignal): Promise<string> =>
   new Promise((resolve) => signal.addEventListener('abort', () => resolve('ended'), { once: true }))
 
 test('ends a wait when the client is gone, and when the server closes', async () => {
-  const waits = new Waits(10)
+  const waits = new Waits(() => 10)
   const response = aResponse()
   const gone = waits.run({ response, timeoutMs: 60_000 }, untilAborted)
   response.emit('close')
@@ -92,7 +92,7 @@ test('ends a wait when the client is gone, and when the server closes', async ()
 })
 
 test('lets only so many wait', async () => {
-  const waits = new Waits(1)
+  const waits = new Waits(() => 1)
   const first = waits.run({ response: aResponse(), timeoutMs: 60_000 }, untilAborted)
   assert.equal(await waits.run({ response: aResponse(), timeoutMs: 60_000 }, untilAborted), undefined)
   waits.close()
@@ -101,7 +101,7 @@ test('lets only so many wait', async () => {
 
 test('ends a wait by its time', async (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
-  const wait = new Waits(1).run({ response: aResponse(), timeoutMs: 60_000 }, untilAborted)
+  const wait = new Waits(() => 1).run({ response: aResponse(), timeoutMs: 60_000 }, untilAborted)
   context.mock.timers.tick(60_000)
   assert.equal(await wait, 'ended')
 })
