@@ -70,11 +70,10 @@ export async function startDiseq(options: {
       },
       sign: async (namespace, all) => {
         const sender = library.senderOfSeed(randomBytes(32))
+        const expiresAt = await new library.VerifiedClient({ trust, nodes }).expiry()
         const signed: Awaited<ReturnType<typeof library.signMessage>>[] = []
         for (const data of all)
-          signed.push(
-            await library.signMessage({ trust, sender, message: { namespace, data, expiresAt: 1e6 } }),
-          )
+          signed.push(await library.signMessage({ trust, sender, message: { namespace, data, expiresAt } }))
         return () => client.send(signed, { isFinalAwaited: true })
       },
     }

@@ -67,3 +67,6 @@ export const defaultProtocol = 3
 export const protocolOfForest = 3
 /** Minimum and maximum era length in blocks (protocol E2). */
 export const eraBlocksBounds = [8_192, 2 ** 31 - 1] as const
+/** A signed message is valid in this many blocks, ending at its `expiresAt`. No era is shorter, so the chain
+ *  deduplicates every replay within that window. */
+export const signedLifeBlocks = 8_192

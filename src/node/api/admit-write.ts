@@ -88,7 +88,7 @@ function refusalWhileBehind(detail: string): SubmitRefusal {
 
 /** Whether the refused message may be valid after all, because of blocks that this node lacks. */
 function mayBeValidAtTip(
-  { code, index = 0 }: SubmitRefusal,
+  { code, index = 0, lifetimeBlocks }: SubmitRefusal,
   messages: readonly Message[],
   { head, bestKnownHeight }: WriteSources['replica'],
   syncStatus: () => SyncStatus,
@@ -96,9 +96,10 @@ function mayBeValidAtTip(
   if (code === 'too-large' || code === 'reserved-namespace-invalid') return isBehind(syncStatus())
   const { expiresAt = 0 } = messages[index] ?? {}
   const { set, height } = head.state
-  if (code !== 'expired' || expiresAt <= height || set.eraBlocks === 0) return false
+  const aheadMax = lifetimeBlocks ?? set.eraBlocks
+  if (code !== 'expired' || expiresAt <= height || aheadMax === 0) return false
   const { readiness, isNearTip } = syncStatus()
-  return !readiness.isReady || !isNearTip || expiresAt <= bestKnownHeight + set.eraBlocks
+  return !readiness.isReady || !isNearTip || expiresAt <= bestKnownHeight + aheadMax
 }
 
 /** If a message expires too far ahead, adds to the refusal how long the permitted number of blocks takes. */

@@ -1,6 +1,13 @@
 // Validates submitted messages before batching: fields, size, expiry, reserved namespaces, and the constraints on
 // groups (messages that a block includes atomically). `Submissions` runs these checks for every client request.
-import { batchOverheadBytes, messageIdsOf, sizeInBatch, trailerBytes } from '../../codec/index.ts'
+import {
+  batchOverheadBytes,
+  decodeEnvelope,
+  messageIdsOf,
+  signedLifeBlocks,
+  sizeInBatch,
+  trailerBytes,
+} from '../../codec/index.ts'
 import { sha256OfAll } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
 import type {
@@ -139,6 +146,8 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
       `expiresAt ${expiresAt} is a time, but must be a block height: the next height is ${height + 1}`,
       index,
     )
+  const uncounted = signedExpiryRefusal(message, index, height + 1)
+  if (uncounted !== undefined) return uncounted
   if (!isInItsTime(set, message, height + 1)) {
     const reason =
       expiresAt > height
@@ -158,6 +167,20 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
     ...nextBlockOf(options),
   })
   return reason === undefined ? undefined : refused('reserved-namespace-invalid', reason, index)
+}
+
+/** Refuses a signed message that would become final, but whose signature every reader would ignore because of its expiry.
+ *  This is the node's own policy: a block may contain such a message. */
+function signedExpiryRefusal(
+  { data, expiresAt }: Message,
+  index: number,
+  nextHeight: Height,
+): SubmitRefusal | undefined {
+  if (expiresAt !== undefined && expiresAt - nextHeight < signedLifeBlocks) return undefined
+  if (decodeEnvelope(data) === undefined) return undefined
+  const problem = expiresAt === undefined ? 'expiresAt is missing' : `expiresAt ${expiresAt} is too far ahead`
+  const reason = `${problem}: the next height is ${nextHeight}, and readers ignore the signature of a message that does not expire in less than ${signedLifeBlocks} blocks`
+  return { ...refused('expired', reason, index), lifetimeBlocks: signedLifeBlocks }
 }
 
 /** Whether these messages fit in one batch, together with its trailer: a last message that names the batches that must

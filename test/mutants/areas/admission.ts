@@ -163,4 +163,13 @@ export default [
     patch: { file: 'api/server.ts', from: ' - context.waits.count', to: '' },
     killedBy: 'streams and waits for finality together leave connections free',
   },
+  {
+    name: 'uncounted-signature-accepted',
+    patch: {
+      file: 'replica/pool/prepared.ts',
+      from: 'if (uncounted !== undefined) return uncounted',
+      to: '',
+    },
+    killedBy: 'a signed message is refused if readers would ignore its signature',
+  },
 ] satisfies readonly Mutant[]

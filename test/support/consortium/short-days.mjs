@@ -4,5 +4,5 @@ import { loadWithPatches } from '../../mutants/patch.ts'
 
 loadWithPatches([
   { file: 'home/history-option.ts', from: 'hourMs = ', to: 'hourMs = 10 || ' },
-  { file: 'client/signing/sender-verdict.ts', from: 'signedLifeBlocks = ', to: 'signedLifeBlocks = 48 || ' },
+  { file: 'codec/limits.ts', from: 'signedLifeBlocks = ', to: 'signedLifeBlocks = 48 || ' },
 ])

@@ -170,3 +170,16 @@ test('the refusal of an expiry that is too far ahead says how long the limit is'
   assert.equal(await reasonOf({ lifetimeBlocks: 40 }), 'under 40 blocks (about 40 s at the current rate)')
   assert.equal(await reasonOf({}), 'under 40 blocks')
 })
+
+test('without eras, only a node at the tip refuses a signed message that expires too far ahead', async () => {
+  const answer = { kind: 'refused', code: 'expired', reason: 'too far ahead', lifetimeBlocks: 8_192 }
+  const codeAt = async (node, message) => {
+    const ports = portsOf({ ...node, eraBlocks: 0, usesStateSync: false }, { answer })
+    return (await ports.submitMessages([message], local)).code
+  }
+  assert.equal(await codeAt(sole, { expiresAt: 9_193 }), 'expired')
+  assert.equal(await codeAt(current, { expiresAt: 9_193 }), 'expired')
+  assert.equal(await codeAt({ claims: [1_001, 1_001], best: 1_001 }, { expiresAt: 9_193 }), 'no-validator')
+  assert.equal(await codeAt(behind, { expiresAt: 100_000 }), 'no-validator')
+  assert.equal(await codeAt(behind, {}), 'expired')
+})

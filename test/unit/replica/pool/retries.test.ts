@@ -1,6 +1,7 @@
 // A node acknowledges a retry of any message that it holds, and calls none expired that may be final (protocol E4, CL7).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { encodeEnvelope } from '../../../../src/codec/index.ts'
 import { mayHaveForgotten } from '../../../../src/sequencing/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { powerChange } from '../../../support/power-change.ts'
@@ -132,4 +133,29 @@ test('only the refusal of an expiresAt that is too far ahead has the limit on li
   const limitFor = async (expiresAt) =>
     (await submissions.submit([aMessage('b', { expiresAt })])).lifetimeBlocks
   assert.deepEqual([await limitFor(5), await limitFor(1_000)], [undefined, eraBlocks])
+})
+
+test('a signed message is refused if readers would ignore its signature, unless it is final already', async () => {
+  const data = encodeEnvelope({
+    sender: '11'.repeat(32),
+    signature: new Uint8Array(64),
+    content: Uint8Array.of(1),
+  })
+  const signed = (expiresAt) => ({ data, timestamp: 0, ...(expiresAt && { expiresAt }) })
+  const chain = await ChainBuilder.create()
+  await chain.addBlock({ messages: [signed(100_000)] })
+  const { submissions } = await aPoolNode({ chain })
+  assert.equal((await submissions.submit([signed(2 + 8_191)])).kind, 'accepted')
+  for (const [expiresAt, reason] of [
+    [2 + 8_192, /^expiresAt 8194 is too far ahead: the next height is 2, and readers ignore the signature/],
+    [undefined, /^expiresAt is missing/],
+  ]) {
+    const refusal = await submissions.submit([
+      aMessage('unsigned', { expiresAt: 100_000 }),
+      signed(expiresAt),
+    ])
+    assert.deepEqual([refusal.code, refusal.index, refusal.lifetimeBlocks], ['expired', 1, 8_192])
+    assert.match(refusal.reason, reason)
+  }
+  assert.deepEqual((await submissions.submit([signed(100_000)])).duplicates, [0])
 })
