@@ -98,9 +98,10 @@
 #maxBodyBytes: 10000000
 
 # Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess
-# requests are rejected with 429. 0: unlimited. Local addresses are exempt, but each account token has this
-# limit at any address. (DISEQ_RATE_LIMIT_PER_SECOND)
-#rateLimitPerSecond: 200
+# requests are rejected with 429. auto: 200, but a small write counts as a tenth of a request. 0: unlimited.
+# Local addresses are exempt, but each account token has this limit at any address.
+# (DISEQ_RATE_LIMIT_PER_SECOND)
+#rateLimitPerSecond: auto
 
 # Burst size of the HTTP rate limit, per client address. (DISEQ_RATE_LIMIT_BURST)
 #rateLimitBurst: 1000

@@ -135,9 +135,9 @@ const options = {
   maxBodyBytes: option(integer({ min: 1_024, max: 256 * MiB }), 10_000_000, limits, {
     description: 'Maximum size of an HTTP request in bytes. Larger requests are rejected with 413.',
   }),
-  rateLimitPerSecond: option(integer({ min: 0, max: 1_000_000 }), 200, limits, {
+  rateLimitPerSecond: option(orAuto(integer({ min: 0, max: 1_000_000 })), undefined, limits, {
     description:
-      'Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess requests are rejected with 429. 0: unlimited. Local addresses are exempt, but each account token has this limit at any address.',
+      'Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess requests are rejected with 429. auto: 200, but a small write counts as a tenth of a request. 0: unlimited. Local addresses are exempt, but each account token has this limit at any address.',
   }),
   rateLimitBurst: option(integer({ min: 1, max: 1_000_000 }), 1_000, limits, {
     description: 'Burst size of the HTTP rate limit, per client address.',

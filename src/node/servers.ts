@@ -7,6 +7,7 @@ import {
   type ApiServer,
   createServer,
   defaultApiOptions,
+  defaultRateLimit,
   type ReadBudget,
   type ReplyTime,
   readPage,
@@ -125,7 +126,6 @@ function explorerPage(): ReturnType<typeof readPage> {
 }
 
 function apiOptionsOf({ config, accounts, budgets, log, onReply }: ServerOptions): Partial<ApiOptions> {
-  const { rateLimitPerSecond, rateLimitBurst } = config
   const page = explorerPage()
   return {
     version: softwareVersion(),
@@ -142,9 +142,17 @@ function apiOptionsOf({ config, accounts, budgets, log, onReply }: ServerOptions
     trustProxy: config.trustedProxies,
     checkHost: config.checkHost,
     onAdvice: (sentence) => log.warn({}, sentence),
-    rateLimit:
-      rateLimitPerSecond === 0 ? false : { requestsPerSecond: rateLimitPerSecond, burst: rateLimitBurst },
+    rateLimit: rateLimitOf(config),
   }
+}
+
+/** An operator's own rate applies to every request, however small. */
+function rateLimitOf({
+  rateLimitPerSecond,
+  rateLimitBurst: burst,
+}: ServerOptions['config']): ApiOptions['rateLimit'] {
+  if (rateLimitPerSecond === undefined) return { ...defaultRateLimit, burst }
+  return rateLimitPerSecond === 0 ? false : { requestsPerSecond: rateLimitPerSecond, burst }
 }
 
 /** Sums the stream statistics of all servers. */

@@ -64,6 +64,52 @@ test('1,582 real messages, one per request, are final once and in order although
   assert.deepEqual(sequenceOf(await assertOneSequence(network.nodes, ids)), ids)
 })
 
+test('a client that floods a validator with single messages is limited, and the chain goes on', async (t) => {
+  // Every block needs the flooded validator's vote. Its proxy makes the flood a remote client's.
+  const network = await TestNetwork.running(t, { powers: [1, 1], config: { trustedProxies: ['127.0.0.1'] } })
+  const port = Number(new URL(network.node(0).url).port)
+  const startedMs = performance.now()
+  const counts = { sent: 0, accepted: 0, limited: 0 }
+  const remote = 'x-forwarded-for: 192.0.2.1\r\n'
+  const next = () => postText('/v1/messages', { data: 'A'.repeat(268), timestamp: ++counts.sent }, remote)
+  const sendSome = async (pipeline: Pipeline): Promise<void> => {
+    for (const { status, body } of await pipeline.send(Array.from({ length: 250 }, next))) {
+      if (status === 202) counts.accepted += 1
+      else if (status === 429) counts.limited += 1
+      else assert.equal(JSON.parse(body).code, 'pool-full')
+    }
+  }
+  const [other, ...pipelines] = Array.from({ length: 17 }, () => new Pipeline(port)) as [
+    Pipeline,
+    ...Pipeline[],
+  ]
+  t.after(() => {
+    for (const pipeline of [other, ...pipelines]) pipeline.close()
+  })
+  // This is three times the burst of other requests.
+  while (counts.sent < 3_000) await sendSome(other)
+  assert.equal(counts.accepted, 3_000)
+
+  const sentMax = 2_000_000
+  let isOver = false
+  const flood = async (pipeline: Pipeline): Promise<void> => {
+    while (!isOver && counts.sent < sentMax) await sendSome(pipeline)
+  }
+  const useChain = async (): Promise<void> => {
+    await waitFor('the flood is limited', () => counts.limited > 0)
+    for (let timestamp = 1; timestamp <= 10; timestamp++) {
+      const message = { namespace: 'other', data: '', timestamp }
+      const [response] = await other.send([postText('/v1/messages?wait=final', message)])
+      assert.equal(response?.status, 200, response?.body)
+    }
+    assert.ok(counts.sent < sentMax, 'the flood has lasted')
+  }
+  await Promise.all([...pipelines.map(flood), useChain().finally(() => (isOver = true))])
+  const seconds = (performance.now() - startedMs) / 1_000
+  t.diagnostic(`${JSON.stringify(counts)} in ${seconds.toFixed(1)} s`)
+  assert.ok(counts.accepted <= 10_000 + 2_000 * seconds)
+})
+
 /** Sends as a user does, with `diseq send --hex -`. Returns the printed ids. */
 async function send(t: TestContext, node: NodeProcess, messages: readonly string[]): Promise<string[]> {
   const child = spawn(t, process.execPath, [

@@ -197,7 +197,10 @@ function addConfig(scope: FastifyInstance, { ports, options }: ApiContext): void
   const { rateLimit, ...numbers } = http
   const number = (limits: object): Record<string, Schema> =>
     Object.fromEntries(Object.keys(limits).map((name) => [name, integer]))
-  const rate = objectOf({ requestsPerSecond: integer, burst: integer })
+  const rate = objectOf(
+    { requestsPerSecond: integer, burst: integer, smallWritesPerSecond: integer },
+    { optional: ['smallWritesPerSecond'] },
+  )
   addView(scope, {
     path: '/v1/config',
     operationId: 'getConfig',
