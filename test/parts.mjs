@@ -41,7 +41,7 @@ export const parts = {
     'full/ethereum/inbox',
     'full/ethereum/models',
   ],
-  explorer: ['full/http/page-application', 'full/http/page-customer'],
+  explorer: ['full/http/page-application', 'full/http/page-coverage', 'full/http/page-customer'],
   mutants: ['mutants/mutants'],
   network: [
     'full/bad-input/container',

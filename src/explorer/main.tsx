@@ -19,6 +19,7 @@ import {
   status,
   verifiedCount,
 } from './data/feed.ts'
+import { restoreView, startHistory } from './data/history.ts'
 import { requestedRoute } from './data/route.ts'
 import { readCommands } from './logic/commands.ts'
 import { visibleName } from './logic/names.ts'
@@ -135,6 +136,7 @@ function App() {
       scrollTo(0, 0)
       // Moving the focus makes screen readers announce the new view. Leave it if the user has started typing.
       if (!isInput(document.activeElement)) main.current?.focus({ preventScroll: true })
+      if (main.current !== null) restoreView(main.current)
     }
     addEventListener('hashchange', navigate)
     return () => removeEventListener('hashchange', navigate)
@@ -260,4 +262,5 @@ function capitalized(word: string): string {
 
 const root = document.getElementById('page')
 if (root !== null) render(<App />, root)
+startHistory()
 startFeed()

@@ -80,13 +80,20 @@ export function checkReservedMessage({
 }): string | undefined {
   if (message.namespace === validatorsNamespace && changeContext !== undefined) {
     const change = signedRequestOfMessage(message)
-    return change.ok ? checkSetChange({ change: change.value, changeContext, verify }) : change.reason
+    return change.ok
+      ? checkSetChange({ change: change.value, changeContext, verify })
+      : malformed(message, change.reason)
   }
   if (message.namespace !== evidenceNamespace) return `${message.namespace} is reserved for the protocol`
   const evidence = evidenceOfMessage(message)
-  if (!evidence.ok) return evidence.reason
+  if (!evidence.ok) return malformed(message, evidence.reason)
   const { validator } = evidence.value
   if (isConvicted(validator)) return `evidence against validator ${validator} is already in the chain`
   const checked = checkEvidence({ evidence: evidence.value, genesis, verify })
   return checked.ok ? undefined : `evidence against validator ${validator}: ${checked.rejected}`
+}
+
+/** The usual cause is an application that has chosen such a namespace, which the decoder's reason alone would not reveal. */
+function malformed({ namespace }: Message, reason: string): string {
+  return `${namespace} is reserved for the protocol, and this message is not in its format (${reason})`
 }

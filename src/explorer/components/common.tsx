@@ -151,7 +151,9 @@ export function NamespaceLink({ namespace }: { namespace: string | undefined }) 
   shownNamespaces.set(namespace, true)
   return (
     <Link to={{ view: 'namespace', namespace }} class="namespace" title={visibleName(namespace)}>
-      {shortName(namespace)}
+      {shortName(namespace)
+        .split(/(?<=\/)/)
+        .flatMap((part, at) => (at === 0 ? part : [<wbr key={part + at} />, part]))}
     </Link>
   )
 }
@@ -242,3 +244,11 @@ export function validatorNames(indexes: readonly number[]): string {
 export function isInput(element: EventTarget | null): boolean {
   return element instanceof HTMLElement && /^(INPUT|TEXTAREA|SELECT)$/.test(element.tagName)
 }
+
+/** Attributes for a field that takes a name, which a phone must not capitalize or correct. */
+export const verbatim = {
+  autocomplete: 'off',
+  autocapitalize: 'none',
+  spellcheck: false,
+  autoCorrect: 'off',
+} as const

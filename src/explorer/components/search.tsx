@@ -2,12 +2,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
 import { finalHeight, validators } from '../data/feed.ts'
-import { type Finding, findFirst } from '../data/lookup.ts'
-import { Scan } from '../data/scan.ts'
+import { findFirst, type Result, type Unfinished } from '../data/lookup.ts'
 import { shownIds, shownMessages, shownNamespaces } from '../data/shown.ts'
 import { hrefOf } from '../logic/routes.ts'
 import { type SearchContext, suggestionsFor, targetsFor } from '../logic/search.ts'
-import { isInput } from './common.tsx'
+import { isInput, verbatim } from './common.tsx'
 import { areSingleKeyShortcutsOn } from './shortcuts.tsx'
 
 const noSelection = -1
@@ -32,21 +31,22 @@ export function Search() {
     return () => removeEventListener('keydown', focus)
   }, [])
   /** The search for the text in the box. Editing or leaving the box abandons it. */
-  const current = useRef<{ scan?: Scan } | undefined>(undefined)
+  const current = useRef<{ unfinished?: Unfinished } | undefined>(undefined)
   const suggestions = suggestionsFor(typed, currentContext())
-  const open = async (find: () => Promise<Finding>): Promise<void> => {
-    const search: { scan?: Scan } = {}
+  const open = async (find: () => Promise<Result>): Promise<void> => {
+    const search: { unfinished?: Unfinished } = {}
     current.current = search
     setNotice(searching)
     setOpen(true)
     const found = await find().catch(errorMessage)
     if (current.current !== search) return
-    if (found instanceof Scan && found.next !== undefined) {
-      search.scan = found
-      setNotice(`No results after block ${found.next.toLocaleString()}. Press Enter to search older blocks.`)
-    } else if (found instanceof Scan || found === undefined) setNotice('No results.')
+    if (found === undefined) setNotice('No results.')
     else if (typeof found === 'string') setNotice(found)
-    else {
+    else if ('resume' in found) {
+      search.unfinished = found
+      setSelected(noSelection)
+      setNotice(`No results after block ${found.next.toLocaleString()}. Press Enter to search older blocks.`)
+    } else {
       location.hash = hrefOf(found)
       setTyped('')
       field.current?.blur()
@@ -61,9 +61,9 @@ export function Search() {
   const submit = async (): Promise<void> => {
     // The rendered list may lag behind the input.
     const text = field.current?.value ?? ''
-    const scan = current.current?.scan
+    const unfinished = current.current?.unfinished
     const target = suggestions[selected]?.target
-    if (scan !== undefined) await open(async () => (await scan.advance()) ?? scan)
+    if (unfinished !== undefined && target === undefined) await open(unfinished.resume)
     else if (text.trim() !== '')
       await open(() => findFirst(target ? [target] : targetsFor(text, currentContext())))
   }
@@ -75,7 +75,10 @@ export function Search() {
     else return
     event.preventDefault()
   }
-  const isShown = isOpen && suggestions.length > 0 && notice === undefined
+  // While older blocks are left, the user may prefer a partial match.
+  const offersMatches =
+    current.current?.unfinished !== undefined && suggestions.some(({ isPartial }) => isPartial)
+  const isShown = isOpen && suggestions.length > 0 && (notice === undefined || offersMatches)
   return (
     <search class="search">
       <input
@@ -91,8 +94,7 @@ export function Search() {
           ? { 'aria-activedescendant': `suggestion-${selected}` }
           : {})}
         placeholder="Height, id, namespace or text"
-        autocomplete="off"
-        spellcheck={false}
+        {...verbatim}
         value={typed}
         onInput={(event) => {
           setTyped(event.currentTarget.value)
@@ -102,33 +104,31 @@ export function Search() {
         onFocus={() => setOpen(true)}
         onBlur={() => abandon(false)}
       />
-      <div id="suggestions" class="popup suggestions" role="listbox" aria-label="Results" hidden={!isShown}>
-        {suggestions.map((suggestion, at) => (
-          <div
-            key={at}
-            id={`suggestion-${at}`}
-            role="option"
-            tabIndex={-1}
-            aria-selected={at === selected}
-            onMouseDown={(event) => {
-              // Keeps the focus in the input.
-              event.preventDefault()
-              void open(() => findFirst([suggestion.target]))
-            }}
-          >
-            <span class="group">{suggestion.group}</span> <span class="preview">{suggestion.title}</span>
-          </div>
-        ))}
+      <div class="popup suggestions" hidden={!isOpen || !(isShown || notice !== undefined)}>
+        {notice !== undefined && <p role={notice === searching ? 'status' : 'alert'}>{notice}</p>}
+        <div id="suggestions" role="listbox" aria-label="Results" hidden={!isShown}>
+          {suggestions.map((suggestion, at) => (
+            <div
+              key={at}
+              id={`suggestion-${at}`}
+              role="option"
+              tabIndex={-1}
+              aria-selected={at === selected}
+              onMouseDown={(event) => {
+                // Keeps the focus in the input.
+                event.preventDefault()
+                void open(() => findFirst([suggestion.target]))
+              }}
+            >
+              <span class="group">{suggestion.group}</span> <span class="preview">{suggestion.title}</span>
+            </div>
+          ))}
+        </div>
       </div>
       <p id="search-help" class="popup" hidden={!isOpen || suggestions.length > 0}>
         Search by block height, block or message id, namespace (<code>orders/*</code>), validator name, time (
         <code>14:05</code>, <code>2026-12-18T10:00Z</code>), or a message’s exact text or hex.
       </p>
-      {isOpen && notice !== undefined && (
-        <p class="popup" role={notice === searching ? 'status' : 'alert'}>
-          {notice}
-        </p>
-      )}
     </search>
   )
 }

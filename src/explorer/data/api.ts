@@ -26,6 +26,9 @@ export class NodeError extends Error {
   override readonly name = 'NodeError'
 }
 
+/** A request without the node's own response. It may have taken effect. */
+export class NoReply extends NodeError {}
+
 type Reviver = (key: string, value: unknown) => unknown
 
 export const timeoutMs = 15_000
@@ -44,7 +47,8 @@ export function getReport<T>(path: string, node = ownNode): Promise<T | undefine
   return getJson<T>(path, node, (_, value) => (typeof value === 'string' ? escapeInvisible(value) : value))
 }
 
-/** Submits one message, which the node keeps until it is final. @returns its id. @throws NodeError */
+/** Submits one message, which the node keeps until it is final. @returns its id.
+ *  @throws NoReply if the node may have accepted it; NodeError if it has refused. */
 export async function postMessage(message: object): Promise<string> {
   const post = {
     method: 'POST',
@@ -53,7 +57,7 @@ export async function postMessage(message: object): Promise<string> {
   }
   const id = Object(parsed((await getText('/v1/messages', ownNode, post)) ?? '')).ids?.[0]
   if (typeof id === 'string') return id
-  throw new NodeError(`${ownNode} did not respond like a DISEQ node.`)
+  throw new NoReply(`${ownNode} did not respond like a DISEQ node.`)
 }
 
 /** Returns the raw body, so that the worker can parse large responses. */
@@ -68,10 +72,8 @@ export async function getText(
     response = await fetch(`${node}${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs), ...fresh })
     text = await response.text()
   } catch {
-    if (node === ownNode) throw new NodeError('The node is unreachable.')
-    throw new NodeError(
-      `${node} is unreachable, or its corsOrigins option does not allow ${location.origin}.`,
-    )
+    if (node === ownNode) throw new NoReply('The node is unreachable.')
+    throw new NoReply(`${node} is unreachable, or its corsOrigins option does not allow ${location.origin}.`)
   }
   if (node === ownNode) {
     syncClock(response.headers.get('date'))
@@ -81,9 +83,10 @@ export async function getText(
   if (response.ok) return text
   const { detail, code } = (parsed(text) ?? {}) as { detail?: unknown; code?: unknown }
   if (response.status === 404 && code === 'not-found') return undefined
-  throw new NodeError(
-    `${node} responded: ${typeof detail === 'string' ? escapeInvisible(detail) : `status ${response.status}.`}`,
-  )
+  const sentence = `${node} responded: ${typeof detail === 'string' ? escapeInvisible(detail) : `status ${response.status}.`}`
+  // A proxy's error has no code, and the node may have failed halfway.
+  const isUncertain = response.status >= 500 && (code === undefined || code === 'internal')
+  throw isUncertain ? new NoReply(sentence) : new NodeError(sentence)
 }
 
 /** Undefined for invalid JSON. */

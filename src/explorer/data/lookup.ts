@@ -8,29 +8,54 @@ import { keyOfData } from '../../trie/verify.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { bytesOfInput } from '../logic/message-text.ts'
 import type { Route } from '../logic/routes.ts'
-import { encodingOf, type Lookup, type Target } from '../logic/search.ts'
+import { type Candidate, encodingOf, type Lookup } from '../logic/search.ts'
 import { client, getJson, ignoreLag } from './api.ts'
 import { loadBlock, loadSummaries } from './blocks.ts'
 import { finalHeight, firstHeight } from './feed.ts'
 import { findNamespace } from './namespaces.ts'
 import { Scan, type ScannedMessage } from './scan.ts'
-import { shownNamespaces } from './shown.ts'
+import { shownIds, shownMessages, shownNamespaces } from './shown.ts'
 import { verify } from './verifier.ts'
 
 /** The view to open, a scan that has not found it so far, or undefined if there is none. */
-export type Finding = Route | Scan | undefined
+type Finding = Route | Scan | undefined
+
+/** A search that has not read all blocks yet. */
+export interface Unfinished {
+  /** The newest block that has not been read. */
+  readonly next: number
+  readonly resume: () => Promise<Result>
+}
+
+/** Undefined if nothing matches. */
+export type Result = Route | Unfinished | undefined
 
 const encode = (text: string) => new TextEncoder().encode(text)
 
-/** The view of the first target that exists. */
-export async function findFirst(targets: readonly Target[]): Promise<Finding> {
-  let unfinished: Scan | undefined
-  for (const target of targets) {
-    const found = 'view' in target ? target : await lookUp(target)
-    if (found instanceof Scan) unfinished ??= found
-    else if (found !== undefined) return found
+/** The view of the first candidate that exists. */
+export async function findFirst(candidates: readonly (Candidate | Scan)[]): Promise<Result> {
+  const scans: Scan[] = []
+  const deferred: Candidate[] = []
+  for (const candidate of candidates) {
+    if (!(candidate instanceof Scan) && candidate.isPartial && scans.length > 0) {
+      deferred.push(candidate)
+      continue
+    }
+    const found = await attempt(candidate)
+    if (found instanceof Scan) {
+      if (found.next !== undefined) scans.push(found)
+    } else if (found !== undefined) return found
   }
-  return unfinished
+  if (scans.length === 0) return undefined
+  return {
+    next: Math.max(...scans.map(({ next = 0 }) => next)),
+    resume: () => findFirst([...scans, ...deferred]),
+  }
+}
+
+async function attempt(candidate: Candidate | Scan): Promise<Finding> {
+  if (candidate instanceof Scan) return (await candidate.advance()) ?? candidate
+  return 'view' in candidate ? candidate : lookUp(candidate)
 }
 
 async function lookUp(lookup: Lookup): Promise<Finding> {
@@ -39,8 +64,9 @@ async function lookUp(lookup: Lookup): Promise<Finding> {
       return findByHash(lookup.hash)
     case 'abbreviation': {
       const fits = (id: string) => id.startsWith(lookup.start) && id.endsWith(lookup.end)
-      const scan = new Scan({ isBlock: fits, isMessage: ({ id }) => fits(id) })
-      return (await scan.advance()) ?? scan
+      const shown = [...shownIds.values(), ...shownMessages.keys()].find(fits)
+      const found = shown === undefined ? undefined : await findByHash(shown)
+      return found ?? attempt(new Scan({ isBlock: fits, isMessage: ({ id }) => fits(id) }))
     }
     case 'position': {
       const [message] = (await loadBlock(lookup.height, [lookup.index]))?.block.messages ?? []

@@ -1,10 +1,17 @@
 // Reloads the page when its node has restarted. The node may now have another chain, an earlier state of the same chain, or
 // a new version of the explorer, and a reload is the one way to drop everything that was learned before.
 
+export interface Draft {
+  readonly text: string
+  readonly namespace: string
+}
+
 /** What survives such a reload. */
 interface Kept {
-  /** The message that the user is writing. Its first attempt sets the timestamp, so that a repeat is the same message. */
-  draft?: { readonly text: string; readonly namespace: string; timestamp?: number } | undefined
+  /** The message that the user is writing. */
+  draft?: Draft | undefined
+  /** The last message that the node may have accepted. A repeat takes its timestamp, which makes it the same message. */
+  unconfirmed?: (Draft & { readonly timestamp: number }) | undefined
   /** The latest block that the page has verified. */
   tip?: { readonly genesisHash: string | undefined; readonly height: number; readonly id: string }
 }

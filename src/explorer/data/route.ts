@@ -1,10 +1,12 @@
 // The view that the address names.
 import { signal } from '@preact/signals'
 import { hrefOf, parseRoute, type Route } from '../logic/routes.ts'
+import { leaveView } from './history.ts'
 
 export const requestedRoute = signal(parseRoute(location.hash))
 
 addEventListener('hashchange', () => {
+  leaveView()
   requestedRoute.value = parseRoute(location.hash)
 })
 

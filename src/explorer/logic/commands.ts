@@ -1,6 +1,7 @@
 // The shell commands and client code that are equivalent to a view's request.
 import { escapeName } from '../../client/core/names.ts'
 import { toBase64 } from '../../client/index.ts'
+import { namespacePaths, spansPath } from '../../client/json/paths.ts'
 import { escapeControls } from '../../util/visible-text.ts'
 import type { Route } from './routes.ts'
 
@@ -32,16 +33,47 @@ function programOf(node: string, line: string): string {
   return `import { Client } from 'diseq/client'\n\nconst client = new Client({ nodes: [${JSON.stringify(node)}] })\n${line}`
 }
 
-/** Undefined for views that do not correspond to a single request. */
-export function readCommands(route: Route, node: string): Commands | undefined {
-  const program = (line: string): string => programOf(node, line)
-  const get = (path: string): string => `curl -s ${quoted(`${node}${path}`)}`
+function commandsAt(node: string) {
   const cli = (rest: string): string => `diseq ${rest} --node ${quoted(node)}`
-  // Anyone may have named the namespace, and a terminal acts on pasted control characters even between quotes.
-  const follow = (namespace: string, range: string): string | undefined =>
-    escapeControls(namespace) === namespace
-      ? cli(`follow --namespace ${quoted(escapeName(namespace))} ${range}`)
-      : undefined
+  return {
+    cli,
+    program: (line: string): string => programOf(node, line),
+    get: (path: string): string => `curl -s ${quoted(`${node}${path}`)}`,
+    // Anyone may have named the namespace, and a terminal acts on pasted control characters even between quotes.
+    follow: (namespace: string, range: string): string | undefined =>
+      escapeControls(namespace) === namespace
+        ? cli(`follow --namespace ${quoted(escapeName(namespace))} ${range}`)
+        : undefined,
+  }
+}
+
+/** The blocks that a completeness proof covers. */
+interface ProvenRange {
+  readonly kind: 'namespace' | 'spans'
+  readonly namespace: string
+  readonly from: number
+  readonly to: number
+}
+
+/** Commands that read exactly the blocks that the page has proved. */
+export function completenessCommands({ kind, namespace, from, to }: ProvenRange, node: string): Commands {
+  const { get, follow, program } = commandsAt(node)
+  return {
+    curl: get(
+      kind === 'spans'
+        ? spansPath(namespace, { from, to })
+        : namespacePaths(namespace, { from, limit: to - from + 1 }).path,
+    ),
+    diseq: follow(namespace, `--from ${from} --to ${to}`),
+    typescript: program(
+      `const range = { namespace: ${JSON.stringify(escapeName(namespace))}, from: ${from}, to: ${to} }\nfor await (const block of client.stream(range)) console.log(block)`,
+    ),
+  }
+}
+
+/** Undefined for views whose address does not determine a single request. */
+export function readCommands(route: Route, node: string): Commands | undefined {
+  const { cli, get, follow, program } = commandsAt(node)
   switch (route.view) {
     case 'overview':
       return {
@@ -76,27 +108,14 @@ export function readCommands(route: Route, node: string): Commands | undefined {
       }
     case 'namespace':
       return {
-        curl: get(`/v1/namespace-messages?namespace=${encodeURIComponent(route.namespace)}`),
+        curl: get(
+          `/v1/namespace-messages?namespace=${encodeURIComponent(route.namespace)}&order=desc${route.start === undefined ? '' : `&from=${encodeURIComponent(route.start)}`}`,
+        ),
         diseq: follow(route.namespace, '--from 1 --to latest'),
         typescript: program(
           `for await (const message of client.read(${JSON.stringify(escapeName(route.namespace))})) console.log(message)`,
         ),
       }
-    case 'completeness': {
-      const { namespace, to } = route
-      const from = route.from ?? Math.max(1, (to ?? 1) - 99)
-      const [limit, flag, option] =
-        to === undefined
-          ? ['', '', '']
-          : [`&limit=${Math.max(0, to - from + 1)}`, ` --to ${to}`, `, to: ${to}`]
-      return {
-        curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(namespace)}&from=${from}${limit}`),
-        diseq: follow(namespace, `--from ${from}${flag}`),
-        typescript: program(
-          `const range = { namespace: ${JSON.stringify(escapeName(namespace))}, from: ${from}${option} }\nfor await (const block of client.stream(range)) console.log(block)`,
-        ),
-      }
-    }
     case 'pool':
       return {
         curl: get('/v1/pool'),

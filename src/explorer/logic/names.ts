@@ -3,16 +3,17 @@ import { escaped, escapeInvisible } from '../../util/visible-text.ts'
 
 /** These characters are drawn, but all alike: unassigned and private ones as a box, and other spaces like the ordinary one. */
 const indistinct = /[\p{Cn}\p{Co}\p{Cs}]|(?! )\p{Zs}/gu
-const wholeLengthMax = 24
 const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u
 
-/** Abbreviates a long name for tables. Rollup namespaces have up to 60 digits, mostly zeros. */
+/** Abbreviates the leading zeros of a rollup namespace, which has up to 60 digits. Any other part of a name may be the
+ *  only one that tells it from its neighbors. */
 export function shortName(name: string): string {
-  const letters = Array.from(name)
-  if (letters.length <= wholeLengthMax) return visibleName(name)
-  // Keeps a rollup namespace on one line on a phone.
-  const [startLength, endLength] = /^(0x)?0{10}/.test(name) ? [4, 6] : [10, 10]
-  return visibleName(`${letters.slice(0, startLength).join('')}…${letters.slice(-endLength).join('')}`)
+  return visibleName(name.replace(/^(0x00|0000)0{10,}/, '$1…'))
+}
+
+/** Whether other readers would take this text for a pattern or a list. It may still be the name of a namespace. */
+export function looksLikePattern(name: string): boolean {
+  return /[*,]/.test(name)
 }
 
 export function shortId(id: string): string {

@@ -15,6 +15,9 @@ export type Lookup =
 
 export type Target = Route | Lookup
 
+/** A partial match is opened only once it is certain that there is no exact one. */
+export type Candidate = Target & { readonly isPartial?: boolean | undefined }
+
 export interface Suggestion {
   readonly group: 'Block' | 'Message' | 'Namespace' | 'Validator' | 'Trie key' | 'Time' | 'View' | 'Search'
   readonly title: string
@@ -45,6 +48,7 @@ const views = [
   'verification',
 ] as const
 const matchesMax = 5
+const ellipsis = /…|\.{3}/
 /** A height with or without group separators, and perhaps an index. */
 const positionPattern = /^(?:#|block )?(\d{1,3}(?:[\s,.’'_]\d{2,3})*[\s,.’'_]\d{3}|\d{1,15})(?:\/(\d{1,9}))?$/
 
@@ -67,9 +71,11 @@ export function suggestionsFor(typed: string, context: SearchContext): readonly 
 
 /** What Enter tries in turn if no suggestion is selected. The page knows only some namespaces and messages, so it asks the
  *  node for an exact match before it settles for a partial one. */
-export function targetsFor(typed: string, context: SearchContext): readonly Target[] {
+export function targetsFor(typed: string, context: SearchContext): readonly Candidate[] {
   const rankOf = ({ group, target, isPartial }: Suggestion): number => {
-    if (isPartial) return 4
+    if (isPartial) return 5
+    // Without an ellipsis, the start of an id may also be a number, or a message in hex.
+    if ('kind' in target && target.kind === 'abbreviation' && !ellipsis.test(typed)) return 4
     if ('kind' in target && target.kind === 'text') return 3
     // Anybody can name a namespace, but that must not hide a block, an id or a pattern.
     const isPattern = group === 'Namespace' && 'view' in target && target.view === 'namespaces'
@@ -79,7 +85,7 @@ export function targetsFor(typed: string, context: SearchContext): readonly Targ
   if (suggestions.length === 0) return []
   const ranked = suggestions
     .filter(({ group }) => group !== 'Trie key')
-    .map((each): [number, Target] => [rankOf(each), each.target])
+    .map((each): [number, Candidate] => [rankOf(each), { ...each.target, isPartial: each.isPartial }])
   ranked.push([1, { kind: 'namespace', text: typed }])
   return ranked.toSorted(([a], [b]) => a - b).map(([, target]) => target)
 }
@@ -97,7 +103,7 @@ function readingsOf(text: string, { finalHeight, ids }: SearchContext): readonly
     else add('Message', `Block ${height}, index ${index}`, { kind: 'position', height, index: Number(index) })
   }
   const hash = /^(?:0x)?([0-9a-f]{64})$/.exec(ids?.get(lower.replace('...', '…')) ?? lower)?.[1]
-  const [, start, end = ''] = /^([0-9a-f]{8,63})(?:…|\.{3})([0-9a-f]*)$/.exec(lower) ?? []
+  const [, start, end = ''] = /^(?:0x)?([0-9a-f]{8,63})(?:(?:…|\.{3})([0-9a-f]*))?$/.exec(lower) ?? []
   if (hash !== undefined) {
     add('Search', 'Message or block with this id', { kind: 'hash', hash })
     add('Trie key', 'Prove presence or absence', { view: 'key', key: hash })

@@ -12,12 +12,15 @@ import {
   Time,
   Verdict,
 } from '../components/common.tsx'
+import { CopyAs } from '../components/copy-as.tsx'
 import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
 import { NamespaceTable } from '../components/message-table.tsx'
+import { ownNode } from '../data/api.ts'
 import { finalHeight, hasBlock } from '../data/feed.ts'
-import { loadNamespaceProof, watchNamespace } from '../data/namespaces.ts'
+import { loadNamespaceProof, type VerifiedNamespace, watchNamespace } from '../data/namespaces.ts'
 import { senders } from '../data/senders.ts'
-import { visibleName } from '../logic/names.ts'
+import { completenessCommands } from '../logic/commands.ts'
+import { looksLikePattern, visibleName } from '../logic/names.ts'
 import { describeRejection } from '../logic/rejection.ts'
 import { hrefOf, type Route } from '../logic/routes.ts'
 
@@ -63,12 +66,19 @@ export function NamespaceView(route: NamespaceRoute) {
       actions={actions}
       pager={pager}
     >
+      <PatternNotice namespace={namespace} />
       <Card>
         <div {...holder}>
           {page === undefined || newest === undefined ? (
             <Placeholder
               loaded={loaded}
-              empty={filter ? 'No matching messages on this page.' : 'No messages in this namespace.'}
+              empty={
+                filter
+                  ? 'No matching messages on this page.'
+                  : looksLikePattern(namespace)
+                    ? 'No namespace has exactly this name.'
+                    : 'No messages in this namespace.'
+              }
             />
           ) : (
             <NamespaceTable messages={page.messages} />
@@ -124,12 +134,13 @@ export function CompletenessView({ namespace, from, to }: Route & { readonly vie
   const { proof, kind, verdict } = loaded.value ?? {}
   const headers = verdict?.ok ? verdict.headers.map(({ header }) => header) : []
   const [first = 0, last = 0] = [headers[0]?.height, headers.at(-1)?.height]
+  const isWithheld = isEmptyPattern(namespace, verdict)
   const isCutShort = to !== undefined && last < to
   const newer = { view: 'completeness', namespace, from: last + 1, ...(isCutShort && { to }) } as const
   const actions = (
     <>
       <LinkButton to={{ view: 'namespace', namespace }}>All messages</LinkButton>
-      {verdict?.ok && (
+      {verdict?.ok && !isWithheld && (
         <Download name={kind === 'spans' ? 'span-proof.json' : 'namespace-proof.json'} value={proof}>
           Download proof
         </Download>
@@ -142,35 +153,72 @@ export function CompletenessView({ namespace, from, to }: Route & { readonly vie
   )
   return (
     <Page title={visibleName(namespace)} lead="Namespace completeness proof" actions={actions}>
-      {verdict === undefined ? (
+      <PatternNotice namespace={namespace} />
+      {isWithheld ? null : verdict === undefined ? (
         <Placeholder
           loaded={loaded}
           empty={isEmpty ? 'This range has no blocks.' : 'These blocks are not final yet.'}
         />
       ) : verdict.ok ? (
         <>
-          {isCutShort && (
-            <Verdict ok={false}>
-              This proof ends before block {to.toLocaleString()}.{' '}
-              {hasBlock(last + 1) ? (
-                <Link to={newer}>Verify the next blocks</Link>
-              ) : (
-                'Later blocks are not final yet.'
-              )}
-            </Verdict>
-          )}
+          {isCutShort && <CutShort to={to} newer={newer} />}
           <Proven key={first} blocks={verdict.blocks} range={rangeOf(first, last)} />
-          <p class="note">
-            The proof covers <Time at={headers[0]?.time ?? 0} /> to <Time at={headers.at(-1)?.time ?? 0} />.
-            {first > 1 && ' It does not cover older blocks.'}
-            {last < finalHeight.value &&
-              ` The chain continues to block ${finalHeight.value.toLocaleString()}.`}
-          </p>
+          <Coverage headers={headers} />
+          <CopyAs
+            commands={kind && completenessCommands({ kind, namespace, from: first, to: last }, ownNode)}
+          />
         </>
       ) : (
         <Verdict ok={false}>Invalid proof: {describeRejection(verdict)}.</Verdict>
       )}
     </Page>
+  )
+}
+
+function CutShort({ to, newer }: { to: number; newer: Route & { readonly from: number } }) {
+  return (
+    <Verdict ok={false}>
+      This proof ends before block {to.toLocaleString()}.{' '}
+      {hasBlock(newer.from) ? (
+        <Link to={newer}>Verify the next blocks</Link>
+      ) : (
+        'Later blocks are not final yet.'
+      )}
+    </Verdict>
+  )
+}
+
+function Coverage({ headers }: { headers: readonly { readonly height: number; readonly time: number }[] }) {
+  const [first, last] = [headers[0], headers.at(-1)]
+  if (first === undefined || last === undefined) return null
+  return (
+    <p class="note">
+      The proof covers <Time at={first.time} /> to <Time at={last.time} />.
+      {first.height > 1 && ' It does not cover older blocks.'}
+      {last.height < finalHeight.value &&
+        ` The chain continues to block ${finalHeight.value.toLocaleString()}.`}
+    </p>
+  )
+}
+
+/** Such a proof is valid for the literal name, but would read as a claim about every namespace that matches. */
+function isEmptyPattern(namespace: string, verdict: VerifiedNamespace['verdict'] | undefined): boolean {
+  return (
+    looksLikePattern(namespace) &&
+    verdict?.ok === true &&
+    verdict.blocks.every(({ messages }) => messages.length === 0)
+  )
+}
+
+/** Both views take a name literally, so their result says nothing about the namespaces that a pattern would match. */
+function PatternNotice({ namespace }: { namespace: string }) {
+  if (!looksLikePattern(namespace)) return null
+  const [prefix = ''] = namespace.split(/[*,]/)
+  return (
+    <Verdict ok={false}>
+      This looks like a pattern or a list, but this view covers only a namespace with exactly this name.{' '}
+      <Link to={{ view: 'namespaces', prefix }}>Choose a namespace</Link>
+    </Verdict>
   )
 }
 

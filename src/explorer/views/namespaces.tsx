@@ -7,6 +7,7 @@ import {
   Page,
   Placeholder,
   Table,
+  verbatim,
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { listNamespaces } from '../data/namespaces.ts'
@@ -14,7 +15,7 @@ import { replaceRoute } from '../data/route.ts'
 
 export function NamespacesView({ after, prefix: typed = '' }: { after?: string; prefix?: string }) {
   // A pattern such as `orders/*` means the same as its prefix.
-  const prefix = typed.replace(/\*$/, '')
+  const prefix = typed.trim().replace(/\*$/, '')
   const filter = prefix === '' ? {} : { prefix }
   const start = after === undefined ? {} : { after }
   const loaded = useAsync(() => listNamespaces({ limit: '100', ...filter, ...start }), [prefix, after], {
@@ -29,6 +30,7 @@ export function NamespacesView({ after, prefix: typed = '' }: { after?: string; 
         aria-label="Filter by prefix"
         placeholder="Filter by prefix"
         maxLength={64}
+        {...verbatim}
         value={typed}
         onInput={({ currentTarget: { value } }) =>
           replaceRoute({ view: 'namespaces', ...(value !== '' && { prefix: value }) })

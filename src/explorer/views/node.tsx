@@ -94,7 +94,7 @@ function Peers() {
     (a, b) => (a.validator ?? Infinity) - (b.validator ?? Infinity) || 0,
   )
   return (
-    <Card title="Peers" aside={`${peers.length} connected`}>
+    <Card title="Peers" aside={loaded.value && `${peers.length} connected`}>
       {peers.length === 0 ? (
         <Placeholder loaded={loaded} empty="No peers are connected." />
       ) : (

@@ -67,20 +67,26 @@ function Totals() {
   const more = list?.next === null ? '' : '+'
   const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)
   const pool = (live.value ?? status.value)?.pool
-  const rate = throughput(blocks.value, now)
+  // Blocks that the page has not received are no sign of an idle chain.
+  const isCurrent = staleness.value === undefined && (blocks.value.length > 0 || finalHeight.value === 0)
+  const rate = isCurrent ? throughput(blocks.value, now) : undefined
   return (
     <Stats
       items={[
         ['Block height', finalHeight.value.toLocaleString(), 'latest final block'],
-        ['Throughput', formatRate(rate.messages), 'messages/s'],
-        ['Block rate', formatRate(rate.blocks), 'blocks/s'],
+        ['Throughput', rate && formatRate(rate.messages), 'messages/s'],
+        ['Block rate', rate && formatRate(rate.blocks), 'blocks/s'],
         [
           'Namespaces',
           list && `${list.namespaces.length}${more}`,
           total === undefined ? '' : `${more && 'over '}${countOf(total, 'message')}`,
         ],
         ['Validators', online.value && set && `${onlineCount} / ${active.length}`, 'online'],
-        ['Pending', pool?.messageCount.toLocaleString(), `${sizeOf(pool?.sizeBytes ?? 0)} in pool`],
+        [
+          'Pending',
+          pool?.messageCount.toLocaleString(),
+          pool === undefined ? '' : `${sizeOf(pool.sizeBytes)} in pool`,
+        ],
       ]}
     />
   )

@@ -2,6 +2,7 @@
 import { durationOf } from '../../codec/index.ts'
 import {
   Card,
+  countOf,
   Link,
   NamespaceLink,
   Page,
@@ -56,6 +57,12 @@ export function PoolView() {
               </tr>
             ))}
           </Table>
+        )}
+        {pool !== undefined && pool.messages.length < pool.messageCount && (
+          <p class="note">
+            Showing the first {pool.messages.length.toLocaleString()} of{' '}
+            {countOf(pool.messageCount, 'pending message')}.
+          </p>
         )}
       </Card>
     </Page>

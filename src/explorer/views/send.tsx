@@ -1,50 +1,50 @@
 // Submits a message and opens its view, which tracks it until it is final.
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
-import { Card, Page, Verdict } from '../components/common.tsx'
+import { Card, Page, Verdict, verbatim } from '../components/common.tsx'
 import { CopyAs } from '../components/copy-as.tsx'
-import { maxNamespaceBytes, toBase64 } from '../../codec/index.ts'
-import { ownNode, postMessage } from '../data/api.ts'
-import { kept } from '../data/reload.ts'
+import { ownNode } from '../data/api.ts'
+import { type Draft, kept } from '../data/reload.ts'
+import { isUnconfirmed, sendDraft } from '../data/sending.ts'
 import { sendCommands } from '../logic/commands.ts'
 import { hrefOf } from '../logic/routes.ts'
 
+interface Progress {
+  readonly step?: 'sending' | 'retrying'
+  readonly error?: string
+}
+
 export function SendView() {
-  const [text, setText] = useState(kept.draft?.text ?? '')
-  const [namespace, setNamespace] = useState(kept.draft?.namespace ?? '')
-  useEffect(() => {
-    kept.draft ??= { text, namespace }
-    return () => {
-      kept.draft = undefined
-    }
-  }, [text, namespace])
-  const [error, setError] = useState<string>()
-  const [isSending, setSending] = useState(false)
+  const [typed, setTyped] = useState(kept.draft ?? { text: '', namespace: '' })
+  const [{ step, error }, setProgress] = useState<Progress>({})
+  const sending = useRef<AbortController | undefined>(undefined)
+  useEffect(() => () => sending.current?.abort(), [])
+  // A phone adds a space after a word that it has completed.
+  const draft = { ...typed, namespace: typed.namespace.trim() }
+  const edit = (change: Partial<Draft>): void => {
+    sending.current?.abort()
+    kept.draft = { ...typed, ...kept.draft, ...change }
+    setTyped(kept.draft)
+    setProgress({})
+  }
   const send = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    const { length } = new TextEncoder().encode(namespace)
-    if (length > maxNamespaceBytes) {
-      setError(`The namespace is too long: it has ${length} bytes, and the limit is ${maxNamespaceBytes}.`)
-      return
-    }
-    setSending(true)
-    setError(undefined)
+    sending.current?.abort()
+    sending.current = new AbortController()
+    const { signal } = sending.current
+    setProgress({ step: 'sending' })
     try {
-      // Identical messages are deduplicated, so add a timestamp.
-      const timestamp = kept.draft?.timestamp ?? Math.floor(Date.now() / 1_000)
-      if (kept.draft !== undefined) kept.draft.timestamp = timestamp
-      const message = {
-        data: toBase64(new TextEncoder().encode(text)),
-        timestamp,
-        ...(namespace ? { namespace } : {}),
-      }
-      location.hash = hrefOf({ view: 'message', id: await postMessage(message) })
+      const onRetry = ({ message }: Error) => setProgress({ step: 'retrying', error: message })
+      const id = await sendDraft(draft, { signal, onRetry })
+      if (signal.aborted) return
+      kept.draft = undefined
+      location.hash = hrefOf({ view: 'message', id })
     } catch (error) {
-      setError(errorMessage(error))
-    } finally {
-      setSending(false)
+      if (!signal.aborted) setProgress({ error: errorMessage(error) })
     }
   }
+  const isSending = step === 'sending'
+  const isInDoubt = !isSending && isUnconfirmed(draft)
   return (
     <Page
       title="Send a message"
@@ -58,17 +58,19 @@ export function SendView() {
               name="text"
               rows={5}
               required
-              value={text}
-              onInput={(event) => setText(event.currentTarget.value)}
+              value={typed.text}
+              readOnly={isSending}
+              onInput={(event) => edit({ text: event.currentTarget.value })}
             />
           </label>
           <label>
             Namespace (optional)
             <input
               name="namespace"
-              autocomplete="off"
-              value={namespace}
-              onInput={(event) => setNamespace(event.currentTarget.value)}
+              {...verbatim}
+              value={typed.namespace}
+              readOnly={isSending}
+              onInput={(event) => edit({ namespace: event.currentTarget.value })}
             />
           </label>
           <button type="submit" class="primary" disabled={isSending}>
@@ -76,8 +78,15 @@ export function SendView() {
           </button>
         </form>
       </Card>
-      {error !== undefined && <Verdict ok={false}>{error}</Verdict>}
-      <CopyAs commands={sendCommands({ text, namespace }, ownNode)} />
+      {(error !== undefined || isInDoubt) && (
+        <Verdict ok={false}>
+          {error}
+          {isInDoubt &&
+            ' The message may have been accepted, and may become final. Sending it again unchanged does not create a duplicate.'}
+          {step === 'retrying' && ' Retrying…'}
+        </Verdict>
+      )}
+      <CopyAs commands={sendCommands(draft, ownNode)} />
     </Page>
   )
 }

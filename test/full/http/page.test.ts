@@ -777,7 +777,7 @@ test('the first view fits a phone with a wrong clock, a keyboard, and long names
   const page = await browser.newPage({ viewport: { width: 360, height: 800 }, permissions })
   await page.clock.setSystemTime(Date.now() + 3_600_000)
   await page.goto(addresses[0])
-  await page.getByRole('link', { name: '0x00…34abcd' }).nth(11).waitFor()
+  await page.getByRole('link', { name: '0x00…1234abcd' }).nth(11).waitFor()
   await page
     .locator('.strip')
     .getByText(/^(just now|[\d.]+ s ago)$/)

@@ -74,6 +74,8 @@ test('Enter asks for an exact name before a partial one, but no namespace hides 
   assert.deepEqual(kindsOf('pool'), ['namespace', 'view pool', 'text'])
   assert.deepEqual(kindsOf('12'), ['view block', 'namespace', 'text'])
   assert.deepEqual(kindsOf('chat*'), ['view namespaces', 'namespace', 'text'])
+  assert.deepEqual(kindsOf('3f9a01bc…'), ['abbreviation', 'namespace', 'text'])
+  assert.deepEqual(kindsOf('0x3F9A01BC'), ['namespace', 'text', 'abbreviation'])
   assert.deepEqual(kindsOf(' '), [])
 })
 
