@@ -25,6 +25,7 @@ test('programs of the manual send, follow and verify, and the simulator runs', a
   await manual.follow('docs/guides/client-guide.md')
   await manual.follow('docs/guides/signed-messages.md')
   await manual.follow('docs/guides/reading.md')
+  await manual.follow('docs/guides/http.md')
   await manual.follow('docs/guides/importing.md')
   await manual.follow('docs/guides/sealed-messages.md')
   await manual.follow('docs/internals/reliability.md')

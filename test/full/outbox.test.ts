@@ -1,24 +1,23 @@
 // The outbox of examples/ and its guide, with PostgreSQL and real nodes. Needs the package registries, for the drivers.
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { type Connection, connect, messageFromText, messageToText } from '../../src/index.ts'
 import { isLong } from '../support/extent.ts'
 import { Manual } from '../support/manual/manual.ts'
+import { aDatabase, checkTypes, installExample, lacksRegistry } from '../support/manual/postgresql-example.ts'
 import { root } from '../support/manual/steps.ts'
 import { lacksPostgresql, startPostgresql } from '../support/postgresql.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { lacksPythonClient } from '../support/python.ts'
 import { Random } from '../support/random.ts'
-import { defer, tempDir } from '../support/scope.ts'
+import { defer } from '../support/scope.ts'
 import { testSeed } from '../support/seed.ts'
-import { type Child, childEnvironment, runProgram, spawn } from '../support/spawn.ts'
+import { type Child, childEnvironment, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
 const transactions = readFileSync(join(root, 'test/data/ethereum-mainnet-transactions.hex'), 'utf8')
@@ -26,34 +25,14 @@ const transactions = readFileSync(join(root, 'test/data/ethereum-mainnet-transac
   .split('\n')
   .slice(0, isLong ? undefined : 140)
 
-const drivers = tempDir()
-
 test('the outbox example', { skip: lacksPostgresql || lacksPythonClient() || lacksRegistry() }, async (t) => {
   Object.assign(childEnvironment, await startPostgresql(t))
   const manual = await Manual.open(t, { people: ['reader'] })
   const reader = manual.machine('reader')
   const { folder } = reader
-  // The manual's machines have no real npm, and the checkout must not get the driver.
-  await run(
-    t,
-    'npm',
-    ['install', '--prefix', drivers, '--no-audit', '--no-fund', 'pg@8', '@types/pg@8'],
-    drivers,
-  )
-  for (const name of ['pg', '@types'])
-    symlinkSync(join(drivers, 'node_modules', name), join(folder, 'node_modules', name))
-  unlinkSync(join(folder, 'examples'))
-  mkdirSync(join(folder, 'examples/outbox'), { recursive: true })
-  for (const file of globSync('examples/outbox/*.{ts,py}', { cwd: root }))
-    reader.write(file, readFileSync(join(root, file), 'utf8'))
-  reader.write('examples/package.json', '{"type":"module"}')
+  await installExample(t, reader, 'outbox')
 
-  await t.test('has no type errors', async (t) => {
-    const options = '--noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions'.split(
-      ' ',
-    )
-    await run(t, join(root, 'node_modules/.bin/tsc'), [...options, 'examples/outbox/shop.ts'], folder)
-  })
+  await t.test('has no type errors', (t) => checkTypes(t, reader, 'examples/outbox/shop.ts'))
   await t.test('does what its guide says', async () => {
     await reader.type('npm start', { shown: [], place: 'before' })
     await manual.follow('docs/guides/outbox.md')
@@ -289,25 +268,4 @@ async function aProxyWithoutWrites(t: TestContext, node: string) {
   defer(t, () => server.close().closeAllConnections())
   const proxy = { url: `http://127.0.0.1:${server.address().port}`, allowsReads: false }
   return proxy
-}
-
-/** Creates a database, and resolves with a function that queries it. */
-async function aDatabase(t: TestContext, database: string) {
-  await run(t, 'createdb', [database], drivers)
-  const { Client } = createRequire(join(drivers, 'package.json'))('pg')
-  const { PGHOST: host, PGPORT: port, PGUSER: user } = childEnvironment
-  const client = new Client({ host, port, user, database })
-  await client.connect()
-  defer(t, () => client.end())
-  return async (sql: string, values?: unknown[]) => (await client.query(sql, values)).rows
-}
-
-async function run(t: TestContext, command: string, args: readonly string[], cwd: string): Promise<void> {
-  const { code, out, err } = await runProgram(t, command, args, { cwd })
-  assert.equal(code, 0, `${command} ${args.join(' ')}\n${out}\n${err}`)
-}
-
-function lacksRegistry(): string | false {
-  const ping = spawnSync('npm', ['ping', '--fetch-retries=0', '--fetch-timeout=10000'], { cwd: drivers })
-  return ping.status !== 0 && 'the package registry is out of reach'
 }
