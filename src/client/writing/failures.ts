@@ -69,7 +69,7 @@ export class Failures {
 
   /** @param link the link that has ended. What its node still holds does not wait behind a refused entry. */
   #failCalls(link: Link | undefined): unknown {
-    const { queue } = this.#sending
+    const { queue, isSpread } = this.#sending
     const [stops, stopsByKey, told] = [new Set<Stop>(), new Map<OrderKey, Stop>(), new Set<unknown>()]
     let thrown: unknown
     for (const entry of queue.entries) {
@@ -89,7 +89,7 @@ export class Failures {
       }
       stops.add(stop)
       stop.entries.push(entry)
-      for (const key of entry.mayBeStored ? entry.keys : []) stopsByKey.set(key, stop)
+      for (const key of entry.mayBeStored && !isSpread ? entry.keys : []) stopsByKey.set(key, stop)
     }
     for (const { entries, cause } of stops) queue.stop(entries, cause)
     return thrown

@@ -25,6 +25,8 @@ export interface Sending {
   readonly context: CallContext
   readonly queue: Queue
   readonly anchor: Anchor
+  /** Whether the program has given up the order of its calls. An unknown entry then holds up no other. */
+  readonly isSpread: boolean
 }
 
 type Status = { readonly isReady?: boolean; readonly isAtTip?: boolean; readonly firstHeight?: number }
@@ -289,6 +291,7 @@ export class Link implements QueueReader {
     const isBehind = scan.blockedFrom.size > 0 && entry.keys.some((key) => firstBlocked(key) < entry.number)
     if (pauseEndMs > nowMs) scan.resumeAtMs = Math.min(scan.resumeAtMs, pauseEndMs)
     else if (!isBehind && !this.refused.has(entry)) return false
+    if (this.sending.isSpread && entry.state === 'unknown') return true
     for (const key of entry.keys) scan.blockedFrom.set(key, Math.min(firstBlocked(key), entry.number))
     return true
   }

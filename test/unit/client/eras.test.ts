@@ -144,7 +144,8 @@ test('every method gets from the next node what one has pruned, and says so if n
     await assert.rejects(ask, (error: ClientError) => isPruned(error), String(ask))
 })
 
-test('a request that is too old to repeat fails the calls behind it, and none of another namespace', async () => {
+/** A `fetch` whose first write may be stored, after which the nodes prune its blocks. */
+function pruningAfterLostWrite() {
   let finalHeight = 10
   const respond = async (url: string, { body }) => {
     const { pathname, searchParams } = new URL(url)
@@ -157,7 +158,11 @@ test('a request that is too old to repeat fails the calls behind it, and none of
     finalHeight = 90_000
     return Response.json({}, { status: 502 })
   }
-  const client = new Client({ nodes: ['http://a', 'http://b'], fetch: respond })
+  return respond
+}
+
+test('a request that is too old to repeat fails the calls behind it, and none of another namespace', async () => {
+  const client = new Client({ nodes: ['http://a', 'http://b'], fetch: pruningAfterLostWrite() })
   const old = client.send([{ namespace: 'a', data: Buffer.from('old') }], { isGroup: true })
   const later = client.send({ namespace: 'a', data: Buffer.from('new') })
   const other = client.send({ namespace: 'b', data: Buffer.from('new') })
@@ -166,5 +171,17 @@ test('a request that is too old to repeat fails the calls behind it, and none of
     assert.rejects(later, { code: 'outcome-unknown', mayBecomeFinal: false }),
     assert.doesNotReject(other),
   ])
+  abandonSends(client)
+})
+
+test('with isSpread, a request that is too old to repeat fails no later call', async () => {
+  const client = new Client({
+    nodes: ['http://a', 'http://b'],
+    fetch: pruningAfterLostWrite(),
+    isSpread: true,
+  })
+  const send = (text: string) => client.send({ namespace: 'a', data: Buffer.from(text) })
+  await assert.rejects(send('old'), { status: 410, mayBecomeFinal: true })
+  for (const text of ['to b', 'to a']) await assert.doesNotReject(send(text))
   abandonSends(client)
 })

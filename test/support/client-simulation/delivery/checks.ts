@@ -163,13 +163,13 @@ function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): stri
 
 /** A send or a wait never says that a message is lost. It may call the outcome unknown, but the nodes here are honest, so that
  *  takes a passed expiry or a pruned block, and always the latter if the message is final (protocol CL13). */
-function unknown({ parcel, at, copies }: Fate, { chain }: Evidence): string | undefined {
+function unknown({ parcel, at, copies }: Fate, { application, chain }: Evidence): string | undefined {
   const wrong = parcel.outcomes.find(({ kind, states, error, end }) => {
     if (error === undefined)
       return kind !== 'message' && ['expired', 'refused'].includes(states[at]?.state ?? '')
     if (error.code !== 'outcome-unknown') return false
     const cause = isStopped(error) ? (error.cause as ClientError) : error
-    if (cause.status === 410) return false
+    if (cause.status === 410) return isStopped(error) && application.plan.isSpread === true
     if (isStopped(error)) return true
     const mayBePruned = copies[0] !== undefined && end.height - copies[0].height >= chain.eraBlocks
     return end.height < parcel.expiresAt || (copies.length > 0 && !mayBePruned)
