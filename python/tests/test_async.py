@@ -52,7 +52,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(self.node.writes, [[each.data for each in [A, *MANY, B]]])
         self.assertEqual([each.id for each in [first, *sent, last]], [each.id for each in [A, *MANY, B]])
 
-    async def test_a_request_that_is_too_old_to_repeat_fails_no_other_call(self) -> None:
+    async def test_a_request_that_is_too_old_to_repeat_stops_its_namespace_and_no_other(self) -> None:
         def prune_meanwhile(handler: Any) -> None:
             if handler.path != '/v1/messages?since=1':
                 return post(handler)
@@ -73,8 +73,13 @@ class Async(unittest.IsolatedAsyncioTestCase):
             old = asyncio.create_task(self.client.send(A))
             await until(lambda: self.node.held_count)
             self.node.is_open.set()
-            error, _ = await asyncio.gather(old, self.client.send(B), return_exceptions=True)
-        self.assertEqual((error.status, error.may_become_final, self.node.stored), (410, True, [B.data]))
+            other = self.client.send(Message('c', 'other'))
+            error, _ = await asyncio.gather(old, other, return_exceptions=True)
+            (stopped,) = await asyncio.gather(self.client.send(B), return_exceptions=True)
+            with self.assertRaises(diseq.OutcomeUnknownError):
+                await self.client.close()
+        self.assertEqual((error.status, error.may_become_final, self.node.stored), (410, True, [b'c']))
+        self.assertEqual((stopped.code, stopped.ids, stopped.may_become_final), ('stopped', [A.id], False))
 
     async def test_waits_share_a_request_and_a_lost_message_delays_no_other(self) -> None:
         self.node.final.update(each.id for each in MANY)
