@@ -19,7 +19,7 @@ import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
 import { consume, type FollowerOptions } from '../consumer/index.ts'
 import { type Trust, trustGenesis } from '../../proofs/index.ts'
 import { duplicateError, isDuplicateError } from '../writing/duplicates.ts'
-import { oneCallKey } from '../writing/options.ts'
+import { oneCallKey, stopKey } from '../writing/options.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
 import {
   type ConsumedItem,
@@ -58,7 +58,10 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   readonly client: Client
   readonly sender: MessageSender | undefined
   readonly #settings: Settings
+  /** Aborts when `close` is called. */
   readonly #closing = new AbortController()
+  /** Aborts when `close` gives up on the sends that were running. */
+  readonly #abandoning = new AbortController()
   /** For errors that concern no node in particular. */
   readonly #node: string
   readonly #sealed: SealedMessages
@@ -92,7 +95,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const messages = mapMessages(isList ? given : [given], outgoingOf)
     for (const message of messages) this.#sealed.note(message)
     const startMs = performance.now()
-    const states = await this.#run(options.signal, (signal) =>
+    const states = await this.#run(this.#sendsEnd, options.signal, (signal) =>
       this.client.send(messages, sendOptionsOf(options, signal)),
     )
     const sent = states.map(sentOf)
@@ -104,12 +107,12 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
     options: SubmitOptions = {},
   ): Promise<Sent[]> {
-    return this.#run(options.signal, async (signal) => {
+    return this.#run(this.#sendsEnd, options.signal, async (signal) => {
       if (options.isGroup ?? Reflect.get(options, 'group'))
         throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
       const arrays = arraysOf(messages, (message) => this.#sealed.note(message))
-      const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true }
+      const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true, [stopKey]: this.#closing.signal }
       try {
         for await (const states of this.client.sendMany(arrays, own)) {
           const results = states.map(sentOf)
@@ -149,7 +152,9 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
     const id = idOf(message)
     const startMs = performance.now()
-    const state = await this.#run(limits.signal, (signal) => this.client.wait(id, { ...limits, signal }))
+    const state = await this.#run(this.#closing.signal, limits.signal, (signal) =>
+      this.client.wait(id, { ...limits, signal }),
+    )
     const position = positionOf(state)
     await this.#requirePlaced([position], limits, startMs)
     return position
@@ -218,6 +223,9 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     this.#closing.abort(new Error('the connection was closed'))
     try {
       await this.client.flush(limits)
+    } catch (error) {
+      this.#abandoning.abort(this.#closing.signal.reason)
+      throw error
     } finally {
       abandonSends(this.client)
     }
@@ -225,6 +233,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** The signal that ends a send which starts now. */
+  get #sendsEnd(): AbortSignal {
+    return (this.#closing.signal.aborted ? this.#closing : this.#abandoning).signal
   }
 
   #optionsFor(user: string): FollowerOptions {
@@ -239,7 +252,9 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   ): Promise<void> {
     return this.#sealed.requirePlaced(results, (height) => {
       const leftMs = Math.max(0, startMs + timeoutMs - performance.now())
-      return this.#within({ signal, timeoutMs: leftMs }, (own) => this.#blockAt(height, own))
+      return this.#within(this.#abandoning.signal, { signal, timeoutMs: leftMs }, (own) =>
+        this.#blockAt(height, own),
+      )
     })
   }
 
@@ -272,11 +287,15 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return this.#verified
   }
 
-  /** Runs a call with a signal that also aborts at `close`. */
-  async #run<T>(signal: AbortSignal | undefined, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs a call with a signal that also aborts with `end`. */
+  async #run<T>(
+    end: AbortSignal,
+    signal: AbortSignal | undefined,
+    call: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     // A controller for each of many small calls would be most of their cost.
-    if (!signal) return call(this.#closing.signal)
-    const both = childOf(this.#closing.signal, signal)
+    if (!signal) return call(end)
+    const both = childOf(end, signal)
     try {
       return await call(both.signal)
     } finally {
@@ -292,13 +311,17 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   ): Promise<T> {
     requireKnownOptions(user, limits, limitNames)
     const verified = this.#verifiedFor(user)
-    return this.#within(limits, (signal) => call(verified, signal))
+    return this.#within(this.#closing.signal, limits, (signal) => call(verified, signal))
   }
 
-  /** Runs a call with a signal that aborts at its limits, and at `close`. */
-  async #within<T>(limits: CallLimits, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs a call with a signal that aborts at its limits, and with `end`. */
+  async #within<T>(
+    end: AbortSignal,
+    limits: CallLimits,
+    call: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     const timeoutMs = requireDuration('timeoutMs', limits.timeoutMs ?? Infinity)
-    const own = childOf(this.#closing.signal, limits.signal)
+    const own = childOf(end, limits.signal)
     if (own.signal.aborted) throw cancelled(this.#node, own.signal)
     const timer = timeoutMs > timerMaxMs ? undefined : setTimeout(() => own.abort(deadlinePassed), timeoutMs)
     try {

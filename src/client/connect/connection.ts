@@ -90,8 +90,9 @@ export interface Connection {
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>
-  /** Ends running and later calls with ClientError `aborted`, and waits until what was sent is final, as
-   *  `Client.flush` does. A running consumer without `to` ends without an error. `await using` calls it.
+  /** Delivers every queued message, and waits until it is final, as `Client.flush` does. Running sends finish, but
+   *  `sendMany` takes nothing more from its iterable. Other running and later calls end with ClientError `aborted`, and a
+   *  consumer without `to` ends without an error. `await using` calls it.
    *  @throws ClientError with the `ids` that are not final. */
   close(options?: CallLimits): Promise<void>
   [Symbol.asyncDispose](): Promise<void>

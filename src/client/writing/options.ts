@@ -36,11 +36,14 @@ export const sequenceKey: unique symbol = Symbol('sequence')
 export const sinceKey: unique symbol = Symbol('since')
 /** An internal option of `sendMany`: all its arrays are one call of the program, so a retry repeats those that succeeded. */
 export const oneCallKey: unique symbol = Symbol('one call')
+/** An internal option of `sendMany`: a signal at which it takes nothing more from its source, but delivers what it has. */
+export const stopKey: unique symbol = Symbol('stop')
 
 export type InternalOptions = SendOptions & {
   readonly [sequenceKey]?: CallSequence
   readonly [sinceKey]?: number | undefined
   readonly [oneCallKey]?: boolean
+  readonly [stopKey]?: AbortSignal
 }
 
 const optionNames: OptionNames<SendOptions> = {

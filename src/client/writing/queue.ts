@@ -164,7 +164,13 @@ export class Queue {
     const mayBeSplit = error instanceof ClientError && error.problemCode === 'not-a-group'
     const mayBecomeFinal = entry.copies > 0 || entry.earlierSince < Infinity || mayBeSplit
     caller.reject(withOutcome(error, { ids, index, mayBecomeFinal }))
-    if (entry.hasFailed && entry.copies === 0) this.#remove(entry)
+    if (!entry.hasFailed || entry.copies > 0) return
+    this.#remove(entry)
+    // A flush that was waiting for the call reports its messages, unless the program has withdrawn them.
+    for (const other of entry.callers) {
+      if (entry.blocksFlush && error instanceof ClientError) other.reject(error)
+      else other.resolve(entry.states)
+    }
   }
 
   /** Ends the waits of all its callers. */

@@ -13,6 +13,7 @@ import {
   oneCallKey,
   type SendOptions,
   sequenceKey,
+  stopKey,
 } from './options.ts'
 import type { Sender } from './sender.ts'
 
@@ -40,19 +41,32 @@ class ReadAhead {
   readonly #iterator: Iterator<Messages> | AsyncIterator<Messages>
   readonly #sequence: CallSequence
   readonly #send: (messages: Messages) => Promise<States>
+  readonly #stop: AbortSignal | undefined
   #roomBytes: number = readAhead.bytes
   #source: 'open' | 'pulling' | 'ended' = 'open'
   #reading: Promise<undefined> | undefined
 
-  constructor(arrays: Arrays, sequence: CallSequence, send: (messages: Messages) => Promise<States>) {
+  constructor(
+    arrays: Arrays,
+    sequence: CallSequence,
+    stop: AbortSignal | undefined,
+    send: (messages: Messages) => Promise<States>,
+  ) {
     this.#iterator =
       Symbol.asyncIterator in arrays ? arrays[Symbol.asyncIterator]() : arrays[Symbol.iterator]()
     this.#sequence = sequence
+    this.#stop = stop
     this.#send = send
+  }
+
+  /** Whether it was stopped before the end of the source. */
+  get isCutOff(): boolean {
+    return this.#stop?.aborted === true && this.#source !== 'ended'
   }
 
   /** Resolves when another array has been read. Undefined if there is no room for one, or none will follow. */
   read(): Promise<undefined> | undefined {
+    if (this.isCutOff) return undefined
     const hasRoom = this.calls.length < readAhead.arrays || this.#roomBytes > 0
     if (this.#source === 'open' && hasRoom && this.#sequence.lastCall === Infinity)
       this.#reading = this.#read()
@@ -78,7 +92,7 @@ class ReadAhead {
     try {
       const { done, value } = await this.#iterator.next()
       this.#source = done === true ? 'ended' : 'open'
-      if (done === true || this.#sequence.lastCall < Infinity) return undefined
+      if (done === true || this.isCutOff || this.#sequence.lastCall < Infinity) return undefined
       const messages = listOf(value)
       // A node refuses an empty request.
       this.#push(messages.length === 0 ? Promise.resolve([]) : this.#send(messages), messages)
@@ -110,8 +124,10 @@ export async function* sendMany(
   const sequence = new CallSequence()
   // The arrays that have been read ahead end with the call.
   const ended = childOf(options.signal)
+  const stop = options[stopKey]
+  const interrupted = childOf(ended.signal, stop).signal
   const callOptions = { ...options, signal: ended.signal, [sequenceKey]: sequence }
-  const source = new ReadAhead(arrays, sequence, (messages) => send(messages, callOptions))
+  const source = new ReadAhead(arrays, sequence, stop, (messages) => send(messages, callOptions))
   const { calls } = source
   // The source's next message is not known, and it may be the retry of a failed call.
   const unsent = (signal: AbortSignal) =>
@@ -123,13 +139,14 @@ export async function* sendMany(
       // Only the wait for the source needs `unlessAborted`, because the source may ignore the signal. A pending `send`
       // ends at the signal by itself, and its error says what has become of its messages.
       const states = await (calls[0] === undefined
-        ? unlessAborted(reading, options.signal, unsent)
+        ? unlessAborted(reading, interrupted, unsent)
         : Promise.race(reading === undefined ? [calls[0].sent] : [calls[0].sent, reading]))
       if (states === undefined) continue
       const { entry } = source.take()
       if (options[oneCallKey] && entry?.plain.length) yielded.push({ ids: entry.ids, since: entry.since })
       yield states
     }
+    if (source.isCutOff) throw unsent(interrupted)
     yielded = []
   } catch (error) {
     if (!isDuplicateError(error)) throw error

@@ -124,7 +124,7 @@ export class Sender implements Sending {
   async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
     const { context, queue } = this
     // The entry of a failed call is in the queue only while a node may have it.
-    const entries = queue.entries.filter(({ blocksFlush }) => blocksFlush)
+    const entries = queue.entries.filter(({ blocksFlush, hasFailed }) => blocksFlush || !hasFailed)
     if (entries.length === 0 && queue.expired.size === 0) return
     // Another flush may end first, and clear these.
     const expiredBefore = [...queue.expired.keys()]

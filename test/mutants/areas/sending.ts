@@ -122,6 +122,25 @@ export default [
     killedBy: 'a wait refuses a position that its proof does not show',
   },
   {
+    name: 'close-drops-queued-sends',
+    patch: { file: 'client/writing/sender.ts', from: 'blocksFlush || !hasFailed', to: 'blocksFlush' },
+    killedBy: 'close delivers the sends that were not awaited',
+  },
+  {
+    name: 'sign-ignores-its-turn',
+    patch: { file: 'client/connect/connect.ts', from: 'turn?.ready', to: 'undefined' },
+    killedBy: 'tasks that sign and then send keep their order',
+  },
+  {
+    name: 'timestamp-excuses-repeat',
+    patch: {
+      file: 'client/writing/entry.ts',
+      from: 'if (!isSigned) this.plain',
+      to: 'if (!isSigned && !message.timestamp) this.plain',
+    },
+    killedBy: 'a timestamp does not excuse a repeat, whether the user',
+  },
+  {
     name: 'close-does-not-wait',
     patch: {
       file: 'client/writing/sender.ts',

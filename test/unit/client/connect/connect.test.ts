@@ -128,6 +128,7 @@ test('closing ends running and later calls, and only an endless consumer ends wi
   held.length = 0
   const running = [...calls.map((call) => assert.rejects(call, { code: 'aborted' })), endless()]
   await waitFor('requests', () => held.length >= 6)
+  await assert.rejects(diseq.close({ timeoutMs: 1 }), ({ ids }) => ids.length === 3)
   await diseq[Symbol.asyncDispose]()
   assert.equal((await Promise.all(running)).at(-1).done, true)
   for (const call of [...calls, endless]) await assert.rejects(call, { code: 'aborted' })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { connect, senderOfSeed } from '../../../../src/index.ts'
+import { connect, messageToText, senderOfSeed } from '../../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
 import { provenChain } from '../../../support/proven-chain.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -161,6 +161,60 @@ test('close waits until what was sent is final, or names what is not', async () 
     ids: [id],
     mayBecomeFinal: true,
   })
+})
+
+test('close delivers the sends that were not awaited, in order', async () => {
+  const { diseq, finalize, texts } = await aNetwork()
+  const names = Array.from({ length: 100 }, (_, at) => `${at}`)
+  const sends = names.map((name, at) => diseq.send(entry(name), at % 2 ? { wait: 'final' } : {}))
+  const results = Promise.allSettled(sends)
+  let isFinal = false
+  const closing = diseq.close().then(() => isFinal)
+  await Promise.race([closing, waitFor('all are stored', () => texts().length === 100)])
+  assert.deepEqual(texts(), names)
+  isFinal = true
+  await finalize()
+  assert.equal(await closing, true)
+  assert((await results).every(({ status }) => status === 'fulfilled'))
+})
+
+test('close takes nothing more from an iterable, and delivers what sendMany has taken', async () => {
+  for (const isWaiting of [true, false]) {
+    const [held, next] = [Promise.withResolvers(), Promise.withResolvers()]
+    const { diseq, texts } = await aNetwork((path, pass) =>
+      path === '/v1/messages' ? held.promise.then(pass) : pass(),
+    )
+    const given: string[] = []
+    async function* source() {
+      while (!isWaiting || given.length < 3)
+        yield entry(`${given.push(`${given.length + 1}`)}`.padEnd(200_000))
+      await next.promise
+      yield entry('late')
+    }
+    const sending = assert.rejects(diseq.sendMany(source()), { code: 'aborted' })
+    await waitFor('the source is read', () => given.length >= 3)
+    const patience = new AbortController()
+    const [closing, taken] = [diseq.close({ signal: patience.signal }), [...given]]
+    held.resolve(undefined)
+    next.resolve(undefined)
+    await sending
+    assert.deepEqual([texts().map((text) => text.trim()), given], [taken, taken])
+    patience.abort()
+    await assert.rejects(closing, ({ ids }) => ids.length === taken.length)
+  }
+})
+
+test('close names the queued messages that fail meanwhile, but not those that the program cancels', async () => {
+  const { diseq } = await aNetwork(() => new Promise(() => {}))
+  const [caller, late] = [new AbortController(), entry('late')]
+  const sends = Promise.allSettled([
+    diseq.send(entry('cancelled'), { signal: caller.signal }),
+    diseq.send(late, { timeoutMs: 1 }),
+  ])
+  const closing = diseq.close()
+  caller.abort()
+  await assert.rejects(closing, { code: 'timeout', ids: [JSON.parse(messageToText(late)).id] })
+  await sends
 })
 
 /** A key whose signatures arrive when the test says so, as from a vault. */
