@@ -256,7 +256,8 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
 
       proxy.target = shared.address
       await page.getByRole('link', { name: 'Blocks', exact: true }).click()
-      await page.evaluate("location.hash = '#/block/1'")
+      // A poll may notice the other chain first, and its reload would interrupt the script.
+      await waitFor('the address changes', () => page.evaluate("location.hash = '#/block/1'"))
       await seen(page, 'first order')
       await lacks(page, /is not the one|failed verification/)
     }),
