@@ -15,6 +15,8 @@ if (Number.parseInt(process.versions.node, 10) < neededMajor) {
   )
   process.exitCode = 2
 } else {
+  const { disableFastApiCalls } = await import('./fast-api-calls.ts')
+  disableFastApiCalls()
   const { runCli } = await import('./program.ts')
   const { processTerminal } = await import('./terminal.ts')
   const { refusalOfArguments } = await import('./arguments.ts')

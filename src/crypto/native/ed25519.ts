@@ -25,6 +25,7 @@ import {
   signatureBytes,
 } from '../portable/encoding.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { loadGroup } from './group.ts'
 import { toHex } from './hex.ts'
 import { loadSodium, type Sodium } from './sodium.ts'
@@ -91,7 +92,7 @@ function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean 
   // libsodium refuses a multiplication that yields the identity element.
   const sum = s.every((byte) => byte === 0) ? neutral : group.multiplyBase(s)
   const expectedR = product && sum && group.subtract(sum, product)
-  return expectedR && Buffer.compare(expectedR, encodedR) === 0
+  return expectedR && equalBytes(expectedR, encodedR)
 }
 
 function bySodium(key: Buffer): Equation {

@@ -17,6 +17,7 @@ import {
   verifyVrf as verifyPortably,
   vrfProofBytes,
 } from '../portable/vrf.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { type Group, loadGroup } from './group.ts'
 import { toHex } from './hex.ts'
 
@@ -72,7 +73,7 @@ function verifyWith(curve: Group, { publicKey, alpha, proof }: VrfProof): Uint8A
   const [u, v] = [curve.subtract(sB, cY), curve.subtract(sH, cGamma)]
   if (u === undefined || v === undefined) return undefined
   const expected = challengeOf([key, h, gamma, u, v])
-  if (Buffer.compare(expected, challenge) !== 0) return undefined
+  if (!equalBytes(expected, challenge)) return undefined
   return outputWith(curve, proof)
 }
 
