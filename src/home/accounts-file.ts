@@ -213,7 +213,8 @@ class Reader {
       if (field === 'namespaces') {
         const expected = `a list of names of up to ${maxNamespaceBytes} bytes, with * only at the end`
         const pattern = check(item, expected, patternOf)
-        if (!this.#acceptsAmbiguous) requireOneName(this.#resolved(item), isSeq(list) ? /,/ : /[,\s]/, name)
+        if (!this.#acceptsAmbiguous)
+          requireOneName(this.#resolved(item), isSeq(list) ? /,|\s-\s/ : /[,\s]/, name)
         return pattern
       }
       const id =
@@ -281,12 +282,16 @@ function requireKnown(
       )
 }
 
-/** YAML reads `a, b` as one value, where its author probably meant two. */
+/** YAML reads `a, b` as one value, where its author probably meant two. It also joins an unquoted value with a following line
+ *  that is indented further, such as a list's next item. */
 function requireOneName(node: unknown, separator: RegExp, account: string): void {
-  if (isScalar(node) && node.type === 'PLAIN' && separator.test(String(node.value)))
+  if (!isScalar(node) || node.type?.startsWith('QUOTE')) return
+  const [text, [start = 0, end = 0] = []] = [String(node.value).trim(), node.range ?? undefined]
+  const spansLines = node.type === 'PLAIN' ? end - start > text.length : /\s/.test(text)
+  if (spansLines || separator.test(text))
     throw new Fault(
       node,
-      `${account}: namespaces: this looks like several names; list them as in "namespaces: [orders, invoices]", or put a single name in double quotes`,
+      `${account}: namespaces: this looks like several names; list them as in "namespaces: [orders, invoices]" or with equal indentation, or put a single name in double quotes`,
     )
 }
 

@@ -104,6 +104,11 @@ test('an unclear file is refused with its line and the cause, and without any to
     [`${acme}namespaces: orders, invoices`]: /line 3: .*looks like several names/,
     [`${acme}namespaces: orders invoices`]: /line 3: .*looks like several names/,
     [`${acme}namespaces:\n      - orders,invoices`]: /line 4: .*looks like several names/,
+    [`${acme}namespaces:\n      - orders\n       - invoices`]: /line 4: .*looks like several names/,
+    [`${acme}namespaces:\n      - orders\n       -invoices`]: /line 4: .*looks like several names/,
+    [`${acme}namespaces:\n      - orders - invoices`]: /line 4: .*looks like several names/,
+    [`${acme}namespaces: [orders\n      invoices]`]: /line 3: .*looks like several names/,
+    [`${acme}namespaces: |\n      orders\n      invoices`]: /line 3: .*looks like several names/,
     [`${acme}bytesPerDay: 1.000`]: /line 3: .*without a thousands separator/,
     [`${acme}bytesPerDay: 20.000 MB`]: /line 3: .*without a thousands separator/,
     [`${acme}bytesPerDay: -1`]: /line 3: .*expected a size/,
@@ -423,4 +428,14 @@ test('diseq accounts rotate adds a token, and --finish leaves only the newest', 
   assert.doesNotMatch(readFileSync(path, 'utf8'), /diseq_/)
   for (const args of [['cleo'], ['anonymousClients'], ['bolt', '--finish']])
     assert.equal((await run('rotate', ...args)).code, 2, args.join(' '))
+})
+
+test('a namespace may contain spaces, and a spaced hyphen if it is quoted', () => {
+  const text =
+    'accounts:\n  acme:\n    namespaces:\n      - new orders  # one\n      - "a - b"\n      - a-b\n'
+  assert.deepEqual(readAccountsFile(text, 'accounts.yaml').accounts?.acme?.namespaces, [
+    'new orders',
+    'a - b',
+    'a-b',
+  ])
 })
