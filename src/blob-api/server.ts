@@ -99,6 +99,8 @@ export class BlobServer {
         IncomingMessage: CompactRequest,
         requestTimeout: requestTimeoutMs,
         keepAliveTimeout: keepAliveTimeoutMs,
+        // Java's client offers HTTP/2 with an ordinary call. A server may ignore the offer (RFC 9110, section 7.8).
+        shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === 'websocket',
       },
       (request, response) => this.#answerInTurn(request, response),
     )

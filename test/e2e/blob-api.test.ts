@@ -8,7 +8,14 @@ import { WebSocket } from 'ws'
 import { createServer, ReadBudget } from '../../src/api/index.ts'
 import { BlobServer, Methods } from '../../src/blob-api/index.ts'
 import { FakeNode } from '../support/api-node.ts'
-import { BlobClient, blobNamespace, blobOf, FrameSocket, requestOf } from '../support/blob-client.ts'
+import {
+  BlobClient,
+  blobNamespace,
+  blobOf,
+  FrameSocket,
+  postOfferingHttp2,
+  requestOf,
+} from '../support/blob-client.ts'
 import { waitFor } from '../support/wait.ts'
 
 const rollup = blobNamespace('rollup')
@@ -321,4 +328,9 @@ test('reads wait for the budget, and a batch stops reading once its results take
   assert.ok(answers[0]?.result !== undefined)
   assert.match(answers[19]?.error?.message ?? '', /too many concurrent requests/)
   await waitFor('the memory is released', () => readBudget.figures().unsentBytes === 0)
+})
+
+test('a call that offers HTTP/2 is answered in HTTP/1.1', async (t) => {
+  const { address } = await aServer(t)
+  assert.match(await postOfferingHttp2(address, requestOf('header.NetworkHead', [])), /^{"jsonrpc":"2.0"/)
 })

@@ -16,6 +16,7 @@ import {
   blobNamespace,
   blobOf,
   FrameSocket,
+  postOfferingHttp2,
   requestOf,
 } from '../support/blob-client.ts'
 import { commandFile } from '../support/command.ts'
@@ -73,7 +74,7 @@ async function aNode(t: TestContext, { isOtherChain = false } = {}) {
   return node
 }
 
-async function aProxy(t: TestContext, credentials: string[] = []) {
+async function aProxy(t: TestContext, credentials: string[] = [], hasPrivateCertificate = false) {
   const [first, second] = [await aNode(t), await aNode(t)]
   const add = (text: string) => Promise.all([first.add(text), second.add(text)])
   await add('one')
@@ -82,7 +83,10 @@ async function aProxy(t: TestContext, credentials: string[] = []) {
   const log = { info: note, warn: note }
   const upstreams = new Upstreams([first.url, second.url], log)
   await upstreams.start()
-  const { url } = await listen(t, new ProxyMethods(upstreams, log, () => credentials))
+  const { url } = await listen(
+    t,
+    new ProxyMethods(upstreams, log, () => ({ authorizations: credentials, hasPrivateCertificate })),
+  )
   defer(t, () => upstreams.stop())
   const untilUp = (count: number) =>
     waitFor(`${count} are up`, () => upstreams.candidates(0).length === count)
@@ -451,4 +455,21 @@ test('a proxy with credentials serves only clients that have one, and no rollup 
   }
   credentials.shift()
   await assert.rejects(headAs('Bearer diseq_one'), refused)
+})
+
+test('a proxy lends its client certificate only to clients that have one of its tokens', async (t) => {
+  const credentials: string[] = []
+  const { url, client, read } = await aProxy(t, credentials, true)
+  const withToken = new BlobClient(url, { authorization: 'Bearer diseq_one' })
+  await assert.rejects(read(1), /from the future.*--allow-anonymous/)
+  for (const each of [client, withToken])
+    await assert.rejects(each.call('blob.Submit', [blobOf(rollup, 'a')]), /--allow-anonymous/)
+  credentials.push('Bearer diseq_one')
+  await withToken.call('header.LocalHead')
+  await assert.rejects(client.call('header.LocalHead'), /requires a token or password/)
+})
+
+test('the proxy ignores an offer of HTTP/2', async (t) => {
+  const { url } = await aProxy(t)
+  assert.match(await postOfferingHttp2(url, requestOf('header.LocalHead', [])), /"result"/)
 })

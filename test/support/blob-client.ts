@@ -1,5 +1,8 @@
 // A client of the blob API that speaks the JSON of Celestia's clients, by HTTP or WebSocket.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { text } from 'node:stream/consumers'
 
 export interface BlobJson {
   readonly namespace: string
@@ -87,4 +90,11 @@ export class FrameSocket {
   close(): void {
     this.#socket.close()
   }
+}
+
+/** Posts a call with the headers that Java's `HttpClient` sends by default, and returns the response's body. */
+export async function postOfferingHttp2(url: string, body: string): Promise<string> {
+  const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAMAAABk' }
+  const [response] = await once(request(url, { method: 'POST', agent: false, headers }).end(body), 'response')
+  return text(response)
 }

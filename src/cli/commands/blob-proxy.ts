@@ -21,6 +21,8 @@ import { Failure, UsageError } from '../errors.ts'
 interface Options extends CommonOptions {
   readonly upstream: readonly string[]
   readonly listen: HostPort
+  readonly clientCert?: string
+  readonly allowAnonymous?: true
   readonly logLevel: NodeConfig['logLevel']
 }
 
@@ -38,16 +40,25 @@ export function addBlobProxyCommand(program: Command, context: Context): void {
         .argParser(listenAddress)
         .default({ host: '127.0.0.1', port: 26_650 }, '127.0.0.1:26650'),
     )
+    .option(
+      '--allow-anonymous',
+      'with --client-cert and no token or password: let every client that reaches the proxy use the certificate',
+    )
     .action((options: Options) => runProxy(options, context))
 }
 
-async function runProxy({ upstream, listen, logLevel, json }: Options, { terminal }: Context): Promise<void> {
+async function runProxy(options: Options, { terminal }: Context): Promise<void> {
+  const { upstream, listen, logLevel, json, clientCert, allowAnonymous } = options
   const log = createLogger({ logLevel, logFormat: 'auto' })
   const upstreams = new Upstreams(upstream, log)
   const conflict = await upstreams.conflict()
   if (conflict !== undefined)
     throw new UsageError(`--upstream: ${conflict.join(' and ')} belong to different chains`)
-  const credentials = () => upstream.flatMap((url) => authorizationOf(url) ?? [])
+  const usesCertificate = clientCert !== undefined && upstream.some((url) => /^https:/i.test(url))
+  const credentials = () => ({
+    authorizations: upstream.flatMap((url) => authorizationOf(url) ?? []),
+    hasPrivateCertificate: usesCertificate && allowAnonymous === undefined,
+  })
   // With a port of the system's choice, no retry can reach a later process.
   const callsPath = listen.port === 0 ? undefined : callsPathOf(listen, terminal.env)
   try {

@@ -96,6 +96,12 @@ async function everyClient(t: TestContext, folder: string, { node, blobApi, env 
 
   await t.test('the blob proxy, which also hides a password from ps', async (t) => {
     const args = ['blob-proxy', '--json', '--listen', '127.0.0.1:0', '--upstream', blobApi]
+    if (env.DISEQ_CLIENT_CERT !== undefined) {
+      const closed = spawn(t, process.execPath, [commandFile, ...args], options)
+      const [, address = ''] = await closed.waitForOutput(/"address":"(.*?)"/)
+      await assert.rejects(new BlobClient(address).call('header.LocalHead'), /--allow-anonymous/)
+      args.push('--allow-anonymous')
+    }
     const proxy = spawn(t, process.execPath, [commandFile, ...args], options)
     const [, address = ''] = await proxy.waitForOutput(/"address":"(.*?)"/)
     const secret =
