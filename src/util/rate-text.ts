@@ -17,7 +17,8 @@ export function blockRateText(blocksPerDay: number): string {
 export function historyText(history: string, eraBlocks = 0): string {
   if (history === 'all') return 'keeps every block'
   if (eraBlocks === 0) return `keeps every block; "history: ${history}" needs a chain with eras`
-  return history === 'eras' ? 'keeps the last two eras' : `keeps at least ${history}, in whole eras`
+  if (history === 'eras') return 'keeps the last two eras'
+  return `keeps at least ${history}, in whole eras; the period starts when it is first set, so nothing is pruned for ${history} after that`
 }
 
 export function diskText(

@@ -1,5 +1,5 @@
 // How long the node has had its blocks, in its own running time (protocol E7). Neither the clock nor the block times can
-// tell: at a sole validator, a wrong clock writes wrong block times too.
+// tell: at a sole validator, a wrong clock writes wrong block times too. So when a period is first set, all blocks count as new.
 import type { TimeMs } from '../../types/index.ts'
 import type { Clock } from '../ports.ts'
 
@@ -30,30 +30,26 @@ export class BlockAges {
   readonly #options: AgeOptions
   /** The monotonic time at which the running time would have been 0. */
   readonly #originMs: number
-  /** Blocks before this time predate the record, and had their distance from it as their age when it began. */
-  readonly #inherited: TimeMs
   #marks: Mark[] = []
   #savedAtMs = Number.NEGATIVE_INFINITY
 
-  private constructor(options: AgeOptions, [ranMs = 0, inherited = 0, ...marks]: readonly number[]) {
+  /** A record holds the running time, a number that is no longer used, and the marks. */
+  private constructor(options: AgeOptions, [ranMs = 0, , ...marks]: readonly number[]) {
     this.#options = options
     this.#originMs = options.clock.elapsedMs() - ranMs
-    this.#inherited = inherited
     for (let at = 0; at < marks.length; at += 2)
       this.#marks.push({ ranMs: marks[at] ?? 0, time: marks[at + 1] ?? 0 })
   }
 
-  /** @param inherited is asked only if there is no record. */
-  static async open(options: AgeOptions, inherited: () => Promise<TimeMs>): Promise<BlockAges> {
-    const numbers = (await options.ageRecord?.read()) ?? []
-    return new BlockAges(options, numbers.length > 0 ? numbers : [0, await inherited()])
+  static async open(options: AgeOptions): Promise<BlockAges> {
+    return new BlockAges(options, (await options.ageRecord?.read()) ?? [])
   }
 
   /** Blocks with an earlier time are older than the period. */
   get cutoff(): TimeMs {
     const dueMs = this.#ranMs - this.#options.retentionMs
     const due = this.#marks.findLast(({ ranMs }) => ranMs <= dueMs)
-    return due === undefined ? this.#inherited + Math.min(dueMs, 0) : due.time + 1
+    return due === undefined ? 0 : due.time + 1
   }
 
   /** Call with each new tip. */
@@ -73,7 +69,7 @@ export class BlockAges {
   async save(): Promise<void> {
     this.#savedAtMs = this.#ranMs
     const marks = this.#marks.flatMap(({ ranMs, time }) => [ranMs, time])
-    await this.#options.ageRecord?.save([this.#savedAtMs, this.#inherited, ...marks])
+    await this.#options.ageRecord?.save([this.#savedAtMs, 0, ...marks])
   }
 
   get #ranMs(): number {

@@ -78,9 +78,8 @@ export class Pruning {
   /** @param limit the last two eras. */
   async #run(limit: KeptFrom | undefined, mayBeUnfinished: boolean): Promise<void> {
     const { replica, store, log } = this.#options
-    const { set, height, time } = replica.head.state
-    const kept =
-      this.#retention === undefined ? limit : await this.#retention.kept(set, { height, time }, limit)
+    const { set, time } = replica.head.state
+    const kept = this.#retention === undefined ? limit : await this.#retention.kept(set, time, limit)
     if (kept !== undefined && kept.whole > store.firstHeight) {
       if (!this.#isPostponed) log.info({ before: kept.whole }, 'pruning blocks of old eras')
       await this.#prune(kept)

@@ -12,11 +12,6 @@ interface RetentionOptions {
   readonly ageRecord?: AgeRecord | undefined
 }
 
-interface Tip {
-  readonly height: Height
-  readonly time: TimeMs
-}
-
 export class Retention {
   readonly #options: RetentionOptions
   #ages: BlockAges | undefined
@@ -30,12 +25,12 @@ export class Retention {
   /** Lowers `limit` to whole eras that cover the period; undefined if no stored era has expired. Call it with each new
    *  tip, one call at a time.
    *  @param limit what the node would keep without a period; undefined for everything. */
-  async kept(plan: EraPlan, tip: Tip, limit: KeptFrom | undefined): Promise<KeptFrom | undefined> {
+  async kept(plan: EraPlan, tipTime: TimeMs, limit: KeptFrom | undefined): Promise<KeptFrom | undefined> {
     const { store, clock, retentionMs } = this.#options
-    this.#ages ??= await BlockAges.open(this.#options, () => this.#trustedTime(tip, limit))
-    await this.#ages.note(tip.time)
+    this.#ages ??= await BlockAges.open(this.#options)
+    await this.#ages.note(tipTime)
     if (limit === undefined) return undefined
-    const cutoff = Math.min(this.#ages.cutoff, Math.min(tip.time, clock.nowMs()) - retentionMs)
+    const cutoff = Math.min(this.#ages.cutoff, Math.min(tipTime, clock.nowMs()) - retentionMs)
     if (cutoff <= this.#oldestEnd) return undefined
     const { eraBlocks, firstEra } = plan
     let low = (eraStart(plan, store.firstHeight + eraLeadBlocks) ?? firstEra - eraBlocks) + eraBlocks
@@ -52,18 +47,6 @@ export class Retention {
     if (found !== undefined) return keptFrom(plan, found)
     this.#oldestEnd = oldestEnd
     return undefined
-  }
-
-  /** Where a node without a record counts back from. A recent start with a wrong clock may have written the tip's time,
-   *  which makes the last two eras look much slower than the blocks before them. */
-  async #trustedTime(tip: Tip, limit: KeptFrom | undefined): Promise<TimeMs> {
-    if (limit === undefined) return 0
-    const { store } = this.#options
-    const timeOf = async (height: Height) =>
-      height < store.firstHeight ? undefined : (await store.readHeader(height))?.header.time
-    const start = (await timeOf(limit.whole)) ?? 0
-    const earlier = (await timeOf(2 * limit.whole - tip.height)) ?? start
-    return tip.time - start <= 2 * (start - earlier) ? tip.time : start
   }
 
   /** Saves the running time. */

@@ -382,9 +382,7 @@ describe('diseq restore', () => {
     const { restored, paths, save, restoring } = await aHome(t)
     const retentionMs = 1_000
     const agesIn = (path: string) =>
-      BlockAges.open({ retentionMs, clock: { elapsedMs: () => 0 }, ageRecord: new Bookmark(path) }, () =>
-        assert.fail('the ages were taken from block times'),
-      )
+      BlockAges.open({ retentionMs, clock: { elapsedMs: () => 0 }, ageRecord: new Bookmark(path) })
     await save('--database')
     await succeeds(...restoring)
     assert.ok((await agesIn(homePaths(restored).blockAges)).cutoff <= 0)

@@ -29,6 +29,8 @@ test('nodes with a period prune by block time, and give up blocks only if no pee
     return aNodeProcess(t, { home, genesis: chain.genesis, config }, { NODE_OPTIONS: importShortEras })
   }
   const validator = await aNode('validator', 540)
+  // It has had all of its blocks for five hours.
+  await new Bookmark(join(folder, 'validator/block-ages')).write([5 * 3_600_000, 0, 0, Date.now()])
   await validator.start('--history', '4 hours')
   await waitFor('pruning', () => validator.log.some((line) => line.includes('pruned old eras')))
   await waitFor('its date', async () => (await statusOf(validator)).firstBlockTime !== undefined)
@@ -106,8 +108,13 @@ test('a restored node deletes nothing, although its block times once jumped to w
   await node.stop()
   assert.ok(!node.log.some((line) => line.includes('pruning blocks')))
 
-  // An operator who trusts the block times gives up the record.
+  // The same holds when a period is first set.
   await record.clear()
   await node.start('--history', '30d')
+  await waitFor('the node has dated its blocks', async () => (await record.read()).length > 2)
+  await node.stop()
+  assert.ok(!node.log.some((line) => line.includes('pruning blocks')))
+
+  await node.start('--history', 'eras')
   await waitFor('pruning', async () => ((await statusOf(node)).firstHeight ?? 1) > 1)
 })

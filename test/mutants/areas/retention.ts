@@ -3,11 +3,20 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'first-period-trusts-block-times',
+    patch: {
+      file: 'replica/history/block-ages.ts',
+      from: 'due === undefined ? 0',
+      to: 'due === undefined ? Infinity',
+    },
+    killedBy: 'starts when it is first set, however old the block times are',
+  },
+  {
     name: 'retention-ignores-clock',
     patch: {
       file: 'replica/history/retention.ts',
-      from: 'Math.min(tip.time, clock.nowMs())',
-      to: 'tip.time',
+      from: 'Math.min(tipTime, clock.nowMs())',
+      to: 'tipTime',
     },
     killedBy: 'deletes nothing early if either the clock',
   },
@@ -18,8 +27,12 @@ export default [
   },
   {
     name: 'running-time-starts-over',
-    patch: { file: 'replica/history/block-ages.ts', from: 'numbers.length > 0', to: 'false' },
-    killedBy: 'deletes nothing at several starts with a wrong clock',
+    patch: {
+      file: 'replica/history/block-ages.ts',
+      from: 'await options.ageRecord?.read()',
+      to: 'undefined',
+    },
+    killedBy: 'adds up the running time across restarts',
   },
   {
     name: 'retained-blocks-skipped-beside-archive',

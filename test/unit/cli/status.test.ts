@@ -131,7 +131,10 @@ test('status shows the oldest block, the growth, the days left, and how long an 
     /blocks \(about 83 minutes at the current rate\)$/,
   )
   assert.match(String(rowOf('rules', chain)), /100000 blocks$/)
-  assert.deepEqual(rowOf('history', chain), ['keeps at least 30d, in whole eras'])
+  assert.match(
+    String(rowOf('history', chain)),
+    /^keeps at least 30d, in whole eras; the period starts when it is first set/,
+  )
   assert.match(String(rowOf('history', { history: '30d' })), /every block.*needs a chain with eras/)
   for (const label of ['first block', 'history', 'block rate', 'disk']) assert.deepEqual(rowOf(label, {}), [])
 })

@@ -9,6 +9,15 @@ const quiet = () => undefined
 /** The first height of a node that keeps the eras from this day on. */
 const fromDay = (day: number) => day * 100_000 + 1 - 64
 
+/** The record of a node that has had a period since day 0. */
+const recordOf = (days: number) => [
+  365.5 * dayMs,
+  0,
+  ...Array.from({ length: 101 }, (_, step) =>
+    Array(2).fill(Math.round((365.5 - days + (days * step) / 100) * dayMs)),
+  ).flat(),
+]
+
 /** A chain that makes an era a day, at noon of day 365. */
 async function aNode({
   days = 30,
@@ -16,6 +25,7 @@ async function aNode({
   clockDay = 365.5,
   firstHeight = 1,
   isReadable = true,
+  record = recordOf(days) as readonly number[],
 } = {}) {
   const state = { set: { eraBlocks, firstEra: 100_001 }, height: 36_550_000, time: 365.5 * dayMs }
   const times = { nowMs: clockDay * dayMs, elapsedMs: 0 }
@@ -38,7 +48,7 @@ async function aNode({
     },
   }
   const ageRecord = {
-    numbers: [] as readonly number[],
+    numbers: record,
     read: async () => ageRecord.numbers,
     save: async (numbers: readonly number[]) => {
       ageRecord.numbers = numbers
@@ -92,6 +102,16 @@ describe('a retention period', () => {
   it('keeps an era until its last block is older than the period', async () => {
     const { store, run } = await aNode()
     assert.deepEqual([store.firstHeight, await run(1), await run(30)], [335, 336, 366].map(fromDay))
+  })
+
+  it('starts when it is first set, however old the block times are', async () => {
+    const { store, run } = await aNode({ record: [] })
+    assert.deepEqual([store.firstHeight, await run(29), await run(2)], [1, 1, fromDay(366)])
+  })
+
+  it('ignores the age that release 0.10.0 has derived from block times', async () => {
+    const { run } = await aNode({ record: [dayMs, 365.5 * dayMs, 0, 364.5 * dayMs] })
+    assert.deepEqual([await run(28), await run(3)], [1, fromDay(366)])
   })
 
   it('costs a few reads for each era, and none for each block', async () => {
