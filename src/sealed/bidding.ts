@@ -32,6 +32,8 @@ export interface BidOptions extends VerifiedClientOptions {
   readonly data: string | Uint8Array
   /** Signs the bid. It is required unless anyone may bid. */
   readonly sender?: MessageSender | undefined
+  /** Bids even if one of several validators could open the bid alone before the deadline, as among three. */
+  readonly allowEarlyOpening?: boolean | undefined
   /** How long to wait for finality, by default 60 s. */
   readonly waitTimeoutMs?: number | undefined
   /** Cancels the call. */
@@ -64,7 +66,17 @@ export async function placeBid(options: BidOptions): Promise<{
   readonly index: number
   readonly opensAt: number
 }> {
-  const { namespace, seller, from = 1, data, sender, waitTimeoutMs = 60_000, signal, ...others } = options
+  const {
+    namespace,
+    seller,
+    from = 1,
+    data,
+    sender,
+    allowEarlyOpening,
+    waitTimeoutMs = 60_000,
+    signal,
+    ...others
+  } = options
   requireKnownOptions('placeBid', others, clientOptionNames)
   requireDuration('waitTimeoutMs', waitTimeoutMs)
   // The caller may reuse its buffer while the announcement is being read.
@@ -83,6 +95,7 @@ export async function placeBid(options: BidOptions): Promise<{
     trust: await client.updateTrust({ signal }),
     opensAt,
     sender,
+    allowEarlyOpening,
     message: {
       namespace: nameOf(namespace),
       data: content,

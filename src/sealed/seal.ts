@@ -4,6 +4,7 @@ import { checkMessage, copyOf } from '../client/json/outgoing.ts'
 import { withEnvelope } from '../client/signing/signing.ts'
 import { decodeEnvelope, encodeMessage, isHexOf } from '../codec/index.ts'
 import type { Trust } from '../proofs/index.ts'
+import { exceedsFaulty } from '../quorum/index.ts'
 import type { Header, Message, PublicKey } from '../types/index.ts'
 import {
   type Committee,
@@ -26,13 +27,15 @@ export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid' | 'ot
  *  again: sealing again makes a second message. For `followRounds`, pass its `everyMs` and `windowMs` as `rounds`, so that a
  *  deadline that it would not count is refused.
  *  @throws RangeError without a namespace, for a past time, for too much data, for a signed message without `sender`, or if the
- *  network cannot open sealed messages. */
+ *  network cannot open sealed messages. Also if one of several validators could open it alone, as among three, unless you pass
+ *  `allowEarlyOpening`. */
 export function seal(options: {
   readonly trust: Trust & SealingTrust
   readonly message: OutgoingMessage
   readonly opensAt: number
   readonly sender?: MessageSender | undefined
   readonly rounds?: RoundTerms | undefined
+  readonly allowEarlyOpening?: boolean | undefined
 }): Promise<OutgoingMessage> {
   return sealWith(crypto.getRandomValues(new Uint8Array(32)), options)
 }
@@ -40,7 +43,7 @@ export function seal(options: {
 /** @param secret 32 bytes that nobody else can guess, and that seal no other content. */
 export async function sealWith(
   secret: Uint8Array,
-  { trust, message: given, opensAt, sender, rounds }: Parameters<typeof seal>[0],
+  { trust, message: given, opensAt, sender, rounds, allowEarlyOpening }: Parameters<typeof seal>[0],
 ): Promise<OutgoingMessage> {
   const message = copyOf(given)
   checkMessage({ ...message, opensAt: undefined } as OutgoingMessage)
@@ -62,6 +65,7 @@ export async function sealWith(
     throw new TypeError('sender.publicKey: expected 64 lower-case hex digits')
   const committee = committeeAt(trust, Infinity)
   if (typeof committee === 'string') throw new RangeError(committee)
+  if (allowEarlyOpening !== true) requireSharedKey(committee)
   const tooLarge = new RangeError(
     `${message.data.length} bytes are too many to seal: a sealed message has at most ${committee.maxBytes} bytes, with its key shares and padding`,
   )
@@ -79,6 +83,15 @@ export async function sealWith(
       : await withEnvelope({ trust, sender, message: { ...unsigned, expiresAt: message.expiresAt ?? 0 } })
   if (encodeMessage(whole).length > committee.maxBytes) throw tooLarge
   return whole
+}
+
+/** Z3: more than f shares reveal the key. A sole validator is exempt, because its users trust it with everything anyway. */
+function requireSharedKey(committee: Committee): void {
+  const holders = committee.members.filter(({ count }) => count > 0)
+  if (holders.length > 1 && holders.some(({ count }) => exceedsFaulty(committee, count)))
+    throw new RangeError(
+      `one of this network's ${holders.length} validators could open the message alone before its deadline, because it has more voting power than the network tolerates as faulty; to accept that risk, pass allowEarlyOpening (--allow-early-opening on the command line)`,
+    )
 }
 
 /** Whether a sealed message counts in the block with this header. Take the message and header from

@@ -22,10 +22,10 @@ export class Auction {
   }
 
   /** Sends a signed bid, and waits until it counts. */
-  async bid(at: NodeProcess, name: string, content: string): Promise<void> {
+  async bid(at: NodeProcess, name: string, content: string, ...args: readonly string[]): Promise<void> {
     const key = this.#files.path(`${name}.key`)
     this.#bidders.set(name, (await diseq(['sender-key', key])).out.trim())
-    const { code, err } = await this.send(at, '--sign', key, content)
+    const { code, err } = await this.send(at, '--sign', key, ...args, content)
     assert.equal(code, 0, err)
   }
 

@@ -39,6 +39,7 @@ interface Options extends CommonOptions {
   readonly sign?: string
   readonly opensAt?: number
   readonly seller?: string
+  readonly allowEarlyOpening?: true
   readonly from?: number
   readonly genesis?: string
   readonly checkpoint?: string
@@ -54,6 +55,7 @@ export function addSendCommand(program: Command, context: Context): void {
     waitTimeout: ['wait', 'seller'],
     checkpoint: ['opensAt', 'seller'],
     from: ['opensAt', 'seller'],
+    allowEarlyOpening: ['opensAt', 'seller'],
   })
   command
     .argument(
@@ -119,6 +121,10 @@ export function addSendCommand(program: Command, context: Context): void {
         '--seller <key>',
         'bid in the auction that this public key announced: seal each message until its deadline, and fail unless it counts; implies --wait',
       ).implies({ wait: true }),
+    )
+    .option(
+      '--allow-early-opening',
+      'with --opens-at or --seller: seal even if one of several validators could open the message alone, as among three',
     )
     .option(
       '--from <height>',

@@ -3,6 +3,11 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'sealed-for-one-of-three',
+    patch: { file: 'sealed/seal.ts', from: 'holders.length > 1', to: 'holders.length > 3' },
+    killedBy: 'sealing is refused if one of several validators could open the message alone',
+  },
+  {
     name: 'answers-by-own-clock',
     patch: { file: 'node/opener.ts', from: '> block.header.time) continue', to: '> Date.now()) continue' },
     killedBy: 'validators answer by block time',

@@ -209,6 +209,25 @@ test('send --seller sends nothing that the announced auction would ignore', asyn
   }
 })
 
+test('among three validators, a bid is sent only if its bidder accepts the risk, and then opens', async (t) => {
+  const { auction, bob, send } = await commandFor(t, await World.make({ powers: [1, 1, 1] }))
+  const refused = await send('--sign', bob)
+  assert.match(refused.err, /cannot seal: one of this network's 3 validators .*--allow-early-opening/)
+  const sender = readSenderKey(bob)
+  await assert.rejects(auction.bid({ sender }), /^RangeError: .*allowEarlyOpening/)
+  assert.deepEqual([refused.code, auction.writeCount], [2, 0])
+  assert.equal((await send('--sign', bob, '--allow-early-opening')).code, 0)
+  await auction.bid({ sender, allowEarlyOpening: true })
+  const { world } = auction
+  world.timeMs = opensAt
+  await world.block(aMessage('the deadline has passed'))
+  const bids = await openAuction({ ...world.reader(), opensAt, from: 2 })
+  assert.deepEqual(
+    bids.map(({ verdict }) => verdict),
+    ['opened', 'opened'],
+  )
+})
+
 test('send --seller exits with 0 only for a bid that counts', async (t) => {
   const { auction, bob, send } = await commandFor(t)
   const counted = await send('--sign', bob, '--json')
@@ -293,7 +312,7 @@ test('send --seller fails if its node drops the bid, and claims an unknown state
 test("a bid is not sealed for a set that is older than the announcement's", async (t) => {
   const world = await World.make()
   await world.block(aMessage('a change needs an earlier block'))
-  await world.block(powerChange(world.chain.builder, [2, 1, 1, 1]))
+  await world.block(powerChange(world.chain.builder, [2, 2, 2, 1]))
   await world.block(aMessage('the last block of the old set'))
   const { auction, bob, send } = await commandFor(t, world)
   const served = auction.fetch

@@ -300,3 +300,23 @@ test('a message is placed only before its deadline, and by the set that it names
   await seal({ ...bid, opensAt: Date.now() + 59_000 })
   await assert.rejects(seal({ ...bid, opensAt: Date.now() + 120_000 }), /window has not started/)
 })
+
+test('sealing is refused if one of several validators could open the message alone', async () => {
+  const sealFor = (powers: number[], options = {}, faultModel: FaultModel = 'byzantine') => {
+    const trust = { ...trustOf({ ...genesisOf(powers), faultModel }), x25519 }
+    return seal({ trust, opensAt, message: { namespace: 'lot', data: content }, ...options })
+  }
+  for (const powers of [
+    [1, 1],
+    [1, 1, 1],
+    [5, 5, 5],
+    [2, 1, 1, 1],
+    [3, 2, 2, 2],
+  ]) {
+    await assert.rejects(sealFor(powers), /^RangeError: .* alone before its deadline.*allowEarlyOpening/)
+    await sealFor(powers, { allowEarlyOpening: true })
+  }
+  for (const powers of [[1], [7], [1, 1, 1, 1], [2, 2, 2, 1]]) await sealFor(powers)
+  await sealFor([1, 1, 1], {}, 'crash')
+  await assert.rejects(sealFor([1, 1], {}, 'crash'), /alone/)
+})

@@ -32,6 +32,7 @@ import { type SigningOptions, signingOf } from './signing.ts'
 interface SealingOptions extends Omit<SigningOptions, 'sign'> {
   readonly opensAt?: number
   readonly seller?: string
+  readonly allowEarlyOpening?: true
   readonly from?: number
   readonly namespace?: string
   readonly checkpoint?: string
@@ -145,6 +146,7 @@ class Sealing {
   readonly #terms: Terms
   readonly #signing: Signing | undefined
   readonly #expiresAt: number | undefined
+  readonly #allowEarlyOpening: boolean | undefined
   /** The ids of the sealed messages that `check` has not had yet, in order. */
   readonly #unchecked: MessageId[] = []
 
@@ -152,9 +154,10 @@ class Sealing {
     client: VerifiedClient,
     terms: Terms,
     signing: Signing | undefined,
-    { expiresAt }: SealingOptions,
+    { expiresAt, allowEarlyOpening }: SealingOptions,
   ) {
     this.#expiresAt = expiresAt
+    this.#allowEarlyOpening = allowEarlyOpening
     this.#client = client
     this.#terms = terms
     this.#signing = signing
@@ -180,9 +183,9 @@ class Sealing {
   }
 
   async #sealerFor(trust: Trust): Promise<(message: OutgoingMessage) => Promise<OutgoingMessage>> {
-    const { opensAt } = this.#terms
-    if (this.#signing === undefined) return (message) => seal({ trust, opensAt, message })
-    const terms = { trust, opensAt, sender: this.#signing.sender }
+    const common = { trust, opensAt: this.#terms.opensAt, allowEarlyOpening: this.#allowEarlyOpening }
+    if (this.#signing === undefined) return (message) => seal({ ...common, message })
+    const terms = { ...common, sender: this.#signing.sender }
     const usual = await this.#signing.expiry()
     const expiresAt = this.#expiresAt ?? usual - (usual % expiryStep)
     return async (unsigned) => {
