@@ -6,7 +6,6 @@ import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import {
-  canExchange,
   canInterfere,
   claimDirectory,
   closedAbove,
@@ -17,7 +16,7 @@ import {
   reserveHome,
   restrictRoot,
 } from '../home/owner.ts'
-import { requireRootsPath } from '../home/root-paths.ts'
+import { canReplacePath, requireRootsPath } from '../home/root-paths.ts'
 import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
 import { become, isRestricted } from '../storage/owner-reads.ts'
 import { behindLinks } from '../storage/whole-file.ts'
@@ -67,7 +66,7 @@ export function restrictRootFor(command: Command, { env, ownsProcess = false }: 
   const inputs = [...pathsIn(command, fileNames.inputs), ...formsOf(env.DISEQ_PASSPHRASE_FILE)]
   const chosen = [...inputs, ...pathsIn(command, fileNames.others), ...formsOf(env.DISEQ_ACCOUNTS_FILE)]
   // Commands replace the target of a symlink.
-  chosen.push(...chosen.filter((path) => !canExchange(path, owner)).map((path) => behindLinks(path)))
+  chosen.push(...chosen.filter((path) => !canReplacePath(path, owner)).map((path) => behindLinks(path)))
   pending = { owner, group, inputs, chosen, ownsProcess }
   const release = restrictRoot(owner, chosen)
   return () => {
@@ -81,7 +80,7 @@ export async function dropRootFor(command: Command): Promise<void> {
   if (pending === undefined || mixedCommands.includes(pending.group)) return
   const { owner, group } = pending
   const outputs = pathsIn(command, outputsOf[group] ?? [])
-  if (worksOnHome(command) || outputs.some((path) => canExchange(path, owner))) await dropRoot()
+  if (worksOnHome(command) || outputs.some((path) => canReplacePath(path, owner))) await dropRoot()
 }
 
 /** Call before writing in a directory that root has named. Becomes the home's owner if that user can interfere there.

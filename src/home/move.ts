@@ -6,7 +6,8 @@ import { LevelStore, lockRecord, StorageError } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { canExchange, claimDirectory, closedAbove, give, otherOwnerOf } from './owner.ts'
+import { claimDirectory, closedAbove, give, otherOwnerOf } from './owner.ts'
+import { canReplacePath } from './root-paths.ts'
 import { withTasks } from './owner-process.ts'
 import { readTextFile } from './text.ts'
 
@@ -39,7 +40,7 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
   const owner = otherOwnerOf(from)
   if (owner !== undefined) claimDirectory(target, owner)
-  const isOpen = (path: string) => owner !== undefined && canExchange(path, owner)
+  const isOpen = (path: string) => owner !== undefined && canReplacePath(path, owner)
   const isClosed = owner !== undefined && closedAbove(source, owner) !== undefined
   await withTasks({ owner, tasks, url: import.meta.url, cwd: source }, async (runTask) => {
     // The child begins in the home, because it may be unable to reach it.

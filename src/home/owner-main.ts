@@ -2,7 +2,8 @@
 // home's owner cannot read it. It then becomes that user for good, and runs the tasks that its parent sends.
 import { become } from '../storage/owner-reads.ts'
 import { toError } from '../util/errors.ts'
-import { canExchange, type Owner } from './owner.ts'
+import type { Owner } from './owner.ts'
+import { canReplacePath } from './root-paths.ts'
 import { listeners, type Reply, type Tasks } from './owner-process.ts'
 import { holdFile, withHomeFolder } from './text.ts'
 
@@ -15,7 +16,7 @@ const owner: Owner = JSON.parse(ownerJson)
 const { tasks }: { tasks: Tasks } = await import(url)
 const passphraseFile = withHomeFolder(process.env.DISEQ_PASSPHRASE_FILE ?? '')
 // Only root may be able to read it.
-if (passphraseFile && !canExchange(passphraseFile, owner)) holdFile(passphraseFile)
+if (passphraseFile && !canReplacePath(passphraseFile, owner)) holdFile(passphraseFile)
 become(owner)
 
 const reply = (message: Reply) => void process.send?.(message)

@@ -5,19 +5,18 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
-  readlinkSync,
   realpathSync,
   rmdirSync,
   type Stats,
   statSync,
 } from 'node:fs'
-import { dirname, isAbsolute, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { type Owner, restrictBackupReads, restrictReads, tryAs } from '../storage/owner-reads.ts'
 import { exists } from '../storage/whole-file.ts'
 import { quietly } from '../util/quietly.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { isShared, linksMax, requireRootsPath } from './root-paths.ts'
+import { canReplacePath, isShared, newEntry, parentsOf, requireRootsPath } from './root-paths.ts'
 
 export type { Owner }
 
@@ -59,7 +58,7 @@ function nearestEntryOf(path: string): Stats | undefined {
 export function otherOwnerOf(home: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const owner = ownerOf(home)
-  if (owner.uid !== 0 && canExchange(`${home}/${newEntry}`, owner)) return owner
+  if (owner.uid !== 0 && canReplacePath(`${home}/${newEntry}`, owner)) return owner
   // Even below a closed directory, because a container may have mounted it.
   const stats = quietly(() => statSync(home))
   if (owner.uid === 0 && stats !== undefined && isShared(stats))
@@ -98,10 +97,6 @@ export function closedAbove(path: string, user: Owner): string | undefined {
   })
 }
 
-function parentsOf(path: string): string[] {
-  return dirname(path) === path ? [] : [...parentsOf(dirname(path)), dirname(path)]
-}
-
 /** @throws HomeError */
 export function requireReachable(home: string, owner: Owner): void {
   const closed = closedAbove(home, owner)
@@ -113,46 +108,9 @@ export function requireReachable(home: string, owner: Owner): void {
   )
 }
 
-/** Stands for any entry that a directory does not have yet. */
-const newEntry = '.diseq-new-entry'
-
-/** Whether the user can make a path lead to another file, or has made a symlink on the way. Each directory is checked before
- *  its entry, so nothing that has passed can change afterwards. */
-export function canExchange(given: string, user: Owner, links = 0): boolean {
-  // Not `resolve`, which would skip the symlink in `link/..`.
-  const path = isAbsolute(given) ? given : `${process.cwd()}/${given}`
-  const directory = dirname(path)
-  if (directory === path) return false
-  if (links > linksMax || canExchange(directory, user, links)) return true
-  const entry = quietly(() => lstatSync(path.replace(/\/+$/, '')))
-  const parent = quietly(() => statSync(directory))
-  if (parent === undefined) return false
-  // In a sticky directory such as /tmp, users can replace only their own entries.
-  const isKept = parent.mode & 0o1000 && entry !== undefined && entry.uid !== user.uid
-  if (parent.uid === user.uid || (!isKept && isWritable(directory, parent.mode, user))) return true
-  if (entry?.isSymbolicLink() !== true) return false
-  const target = readlinkSync(path.replace(/\/+$/, ''))
-  return (
-    entry.uid === user.uid ||
-    canExchange(isAbsolute(target) ? target : `${directory}/${target}`, user, links + 1)
-  )
-}
-
-/** The kernel's answers, because a restore asks for each of a million files. */
-const groupWritable = new Map<string, boolean>()
-
-/** An ACL that lets a user write sets the group's bit. */
-function isWritable(directory: string, mode: number, user: Owner): boolean {
-  if (mode & 0o002 || !(mode & 0o020)) return Boolean(mode & 0o002)
-  const key = `${user.uid} ${mode} ${directory}`
-  const answer = groupWritable.get(key) ?? tryAs(user, 'W_OK', directory) !== undefined
-  groupWritable.set(key, answer)
-  return answer
-}
-
 /** Whether the user can redirect a directory, or the paths in it. Root then must not work there. */
 export function canInterfere(directory: string, user: Owner): boolean {
-  if (canExchange(`${directory}/${newEntry}`, user)) return true
+  if (canReplacePath(`${directory}/${newEntry}`, user)) return true
   const entries = quietly(() => readdirSync(directory, { withFileTypes: true })) ?? []
   return entries.some((entry) => !entry.isFile() && lstatSync(`${directory}/${entry.name}`).uid === user.uid)
 }
@@ -164,19 +122,16 @@ export function isSharedAccountsName(path: string): boolean {
 }
 
 export function isSharedAccountsFile(path: string, user: Owner): boolean {
-  return isSharedAccountsName(path) && !canExchange(path, user)
+  return isSharedAccountsName(path) && !canReplacePath(path, user)
 }
 
-/** Stands for any user who owns nothing on a path. */
-const nobody = { uid: 65_534, gid: 65_534 }
-
 /** Creates the top of a missing directory in one such as /tmp, so that no other user can take its name. */
-export function claimDirectory(path: string, user: Owner = nobody): void {
+export function claimDirectory(path: string, user?: Owner): void {
   if (process.geteuid?.() !== 0) return
   const top = [...parentsOf(resolve(path)), resolve(path)].find((each) => !quietly(() => lstatSync(each)))
-  if (top === undefined || canExchange(dirname(top), user)) return
+  if (top === undefined || canReplacePath(dirname(top), user)) return
   const { uid, mode } = statSync(dirname(top))
-  if (mode & 0o1000 && uid !== user.uid) quietly(() => mkdirSync(top, top === resolve(path) ? 0o700 : 0o755))
+  if (mode & 0o1000 && uid !== user?.uid) quietly(() => mkdirSync(top, top === resolve(path) ? 0o700 : 0o755))
 }
 
 /** Reserves a missing home of root's in a directory such as /tmp, where any user could create it while the command runs.
@@ -213,5 +168,5 @@ function isWithin(path: string, directory: string): boolean {
  *  @returns the function that ends this. */
 export function restrictRoot(owner: Owner, chosen: readonly string[]): () => void {
   const isChosen = (path: string) => chosen.some((each) => isWithin(path, each))
-  return restrictReads({ owner, isRoots: (path) => isChosen(path) && !canExchange(path, owner) })
+  return restrictReads({ owner, isRoots: (path) => isChosen(path) && !canReplacePath(path, owner) })
 }

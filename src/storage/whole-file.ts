@@ -247,7 +247,9 @@ export function removeDraftsOf(name: string): void {
 }
 
 function writeDraft(draft: string, bytes: Uint8Array, mode: number): void {
-  const file = openSync(draft, 'w', mode)
+  // In a directory such as /tmp, another user may have put a symlink there.
+  rmSync(draft, { force: true })
+  const file = openSync(draft, 'wx', mode)
   try {
     for (let written = 0; written < bytes.length;) written += writeSync(file, bytes, written)
     fsyncSync(file)

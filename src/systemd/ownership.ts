@@ -1,10 +1,11 @@
-// What root gives to the node's user: the home, and outside it only what that user cannot have chosen and cannot exchange.
+// What root gives to the node's user: the home, and outside it only what that user cannot have chosen and cannot replace.
 // The rest must be that user's already.
 import { chmodSync, lstatSync, readlinkSync, realpathSync, type Stats } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { readAccountsFile } from '../home/accounts-file.ts'
 import { lastBackupPath } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { canReplacePath, parentsOf } from '../home/root-paths.ts'
 import { makeFolderSync } from '../storage/whole-file.ts'
 import type { Installer } from './installer.ts'
 import { isHidden, isInside } from './layout.ts'
@@ -21,8 +22,6 @@ interface User {
 const [read, write, enter] = [4, 2, 1]
 
 const quoted = (path: string) => (/^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`)
-const parentsOf = (path: string): string[] =>
-  path === '/' ? [] : [...parentsOf(dirname(path)), dirname(path)]
 /** A draft, a lock or a damaged file has the name of its original and a suffix, and a draft also has a leading dot. */
 const isVariantOf = (name: string, stem: string) => `${name}.`.replace(/^\./, '').startsWith(`${stem}.`)
 
@@ -30,22 +29,6 @@ const isVariantOf = (name: string, stem: string) => `${name}.`.replace(/^\./, ''
 function allows(stats: Stats | undefined, { ids }: Pick<User, 'ids'>, right: number): boolean {
   if (stats === undefined) return true
   return ((stats.mode >> (stats.uid === ids?.uid ? 6 : stats.gid === ids?.gid ? 3 : 0)) & right) !== 0
-}
-
-/** Whether the user can put another file in the place of this one, or has made a symlink on the way to it. */
-export function canExchange(path: string, user: Pick<User, 'ids'>): boolean {
-  const isUsers = (stats: Stats | undefined) => stats === undefined || stats.uid === user.ids?.uid
-  const entries = [path, ifThere(() => realpathSync(path)) ?? path].flatMap((each) => [
-    ...parentsOf(each),
-    each,
-  ])
-  return entries.some((entry) => {
-    const [own, parent] = [ifThere(() => lstatSync(entry)), statsOf(dirname(entry))]
-    if (parent === undefined) return false
-    if (isUsers(parent) || (own?.isSymbolicLink() && isUsers(own))) return true
-    // In a sticky directory such as /tmp, users can replace only their own entries.
-    return allows(parent, user, write) && (isUsers(own) || !(parent.mode & 0o1000))
-  })
 }
 
 export async function userOf(system: System, name: string): Promise<User> {
@@ -139,7 +122,7 @@ export function storesOf(
       throw new ServiceError(`${link}: the symlink target ${path} does not exist; mount its disk`)
     // The user can rename a symlink that root has made for another purpose, so the names must agree.
     const isRootsLink = lstatSync(link).uid === 0 && (basename(path) === name || statsOf(home)?.uid === 0)
-    if (isRootsLink && !canExchange(resolve(home, readlinkSync(link)), user))
+    if (isRootsLink && !canReplacePath(resolve(home, readlinkSync(link)), user.ids))
       return { path, given: givenWith(path, user, notes) }
     if (uid === user.ids?.uid) return { path, given: [] }
     const useradd = user.ids === undefined ? `useradd --system ${user.name}; ` : ''
@@ -204,7 +187,7 @@ export async function shareFiles(installer: Installer, paths: readonly string[],
     await installer.run('chown', `root:${user.ids?.gid ?? user.name}`, path)
     await installer.run('chmod', mode, path)
   }
-  const files = paths.filter((path) => !canExchange(path, user))
+  const files = paths.filter((path) => !canReplacePath(path, user.ids))
   const directories = new Set(
     files.flatMap(parentsOf).filter((path) => isInside(path, settings) && statsOf(path)),
   )

@@ -14,11 +14,12 @@ import { behindLinks, exists, makeFolderSync } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
 import { suggestion } from '../util/spelling.ts'
 import { type Attempt, digestOfSettings, writeAttempt } from './backup-trigger.ts'
+import { canReplacePath } from '../home/root-paths.ts'
 import { readVariables } from './environment-file.ts'
 import { units } from './layout.ts'
 import { isSymlink, namesIn, statsOf } from './optional-files.ts'
 import { type NodeHome, type RunTask, withOwnerOf } from './owner-tasks.ts'
-import { canExchange, chownCommand } from './ownership.ts'
+import { chownCommand } from './ownership.ts'
 import { directoryOf, Repository, repositoryIdOf } from './restic.ts'
 import { readSettingFiles, type SettingFiles, stageSettings } from './saved-settings.ts'
 import { checkedParts, checkRepository, lastKeyFiles, verifySnapshot } from './snapshot-files.ts'
@@ -194,7 +195,7 @@ async function prepareCopy({ system, home }: Job, directory: string): Promise<st
     throw new ServiceError(
       `${directory}: the symlink target ${behindLinks(directory)} does not exist; mount its disk`,
     )
-  if (isLink && owner !== undefined && canExchange(directory, { ids: owner }))
+  if (isLink && owner !== undefined && canReplacePath(directory, owner))
     throw new ServiceError(
       `${directory}: the node's user can redirect this symlink; remove it, or name its target as BACKUP_DIR`,
     )

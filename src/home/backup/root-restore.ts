@@ -8,7 +8,6 @@ import { exists, makeFolderSync, replaceFileSync } from '../../storage/whole-fil
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import {
-  canExchange,
   canInterfere,
   claimDirectory,
   closedAbove,
@@ -20,6 +19,7 @@ import {
   restrictRoot,
   restrictRootIn,
 } from '../owner.ts'
+import { canReplacePath } from '../root-paths.ts'
 import { listeners, type RunTask, withTasks } from '../owner-process.ts'
 import { isThere, readFile } from '../text.ts'
 import { type Contents, contentsIn, contentsName, incomplete, verifiedContents } from './contents.ts'
@@ -78,12 +78,13 @@ async function restoreForOwner(options: Options): Promise<Restored> {
   claimDirectory(home, owner)
   const isHomeOpen = canInterfere(home, owner)
   const isBackupOpen = canInterfere(directory, owner)
-  if (!isHomeOpen && !isBackupOpen && !canExchange(homePaths(home).database, owner)) return restore(options)
+  if (!isHomeOpen && !isBackupOpen && !canReplacePath(homePaths(home).database, owner))
+    return restore(options)
   const release = restrictRoot(owner, [directory, home])
   try {
     if (!isBackupOpen) await finishExchange(directory)
     if (present === undefined && !isHomeOpen) await handOver(options, owner)
-    const isReadable = canExchange(join(directory, contentsName), owner) && !closedAbove(directory, owner)
+    const isReadable = canReplacePath(join(directory, contentsName), owner) && !closedAbove(directory, owner)
     const restored = await withTasks({ owner, tasks, url: import.meta.url, onProgress }, (runTask) =>
       isReadable ? runTask('restore', directory, home) : sendAndRestore(options, runTask),
     )

@@ -17,11 +17,15 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { loadStart, PositionFile } from '../../../src/cli/commands/follow/position-file.ts'
+import { StateFile } from '../../../src/cli/commands/import/state.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { canExchange, reserveHome, restrictRoot } from '../../../src/home/owner.ts'
+import { reserveHome, restrictRoot } from '../../../src/home/owner.ts'
+import { canReplacePath, requireRootsFile } from '../../../src/home/root-paths.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { readFile } from '../../../src/home/text.ts'
+import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { hashesIn } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -311,9 +315,9 @@ test('a path that root names is not followed through a symlink of the owner', { 
 
   // The owner could replace its file in a directory that everyone may write to.
   lchownSync(secretFile, uid, uid)
-  assert.equal(canExchange(secretFile, { uid, gid: uid }), false)
+  assert.equal(canReplacePath(secretFile, { uid, gid: uid }), false)
   chmodSync(ofRoot, 0o1777)
-  assert.equal(canExchange(secretFile, { uid, gid: uid }), true)
+  assert.equal(canReplacePath(secretFile, { uid, gid: uid }), true)
 })
 
 test("root's symlink does not hide a directory of the owner", { skip }, async (t) => {
@@ -378,11 +382,54 @@ test('the owner can redirect a path if it can change an entry on the way', { ski
   }
   symlinkSync(join(folder, 'net/node1'), join(ofRoot, 'link'))
   symlinkSync('loop', join(ofRoot, 'loop'))
-  const redirects = (path: string) => canExchange(`${folder}/${path}/file`, { uid, gid: uid })
+  const redirects = (path: string) => canReplacePath(`${folder}/${path}/file`, { uid, gid: uid })
   for (const path of ['open/own', 'group/own', 'sticky', 'sticky/new', 'root/link/../node0/a', 'root/loop'])
     assert.equal(redirects(path), true, path)
   for (const path of ['sticky/own/new', 'other/own', 'root/link/keys', 'root/new/new'])
     assert.equal(redirects(path), false, path)
+})
+
+test('root keeps a position in a sticky directory, unless another user has taken one of its names', {
+  skip,
+}, async (t) => {
+  const { folder, secretFile } = aHome(t)
+  const at = (name: string) => join(folder, 'sticky', name)
+  mkdirSync(at('.'))
+  chmodSync(at('.'), 0o1777)
+  const plant = (name: string) => {
+    symlinkSync(secretFile, at(name))
+    lchownSync(at(name), uid, uid)
+  }
+
+  for (const run of ['first', 'next']) {
+    const state = await StateFile.open(at('state'))
+    assert.equal(state.read(), undefined, run)
+    assert.equal(canReplacePath(at('state'), { uid, gid: uid }), false)
+    await state.close()
+  }
+  for (const stored of [undefined, '{"at":1}']) {
+    const position = await PositionFile.open(at('cursor'), {} as never)
+    assert.equal(loadStart({} as never, { cursor: at('cursor') }).cursor?.trim(), stored)
+    await position.advance({ at: 1 })
+    await position.close()
+  }
+
+  // The names of temporary files can be predicted.
+  for (let count = 1; count < 1_000; count++) plant(`.cursor.${process.pid}.${count}.new`)
+  replaceFileSync(at('cursor'), 'replaced')
+  assert.deepEqual(
+    [at('cursor'), secretFile].map((path) => readFileSync(path, 'utf8')),
+    ['replaced', secret],
+  )
+
+  plant('link')
+  plant('.locked.lock')
+  writeFileSync(at('theirs'), '')
+  lchownSync(at('theirs'), uid, uid)
+  for (const name of ['link', 'locked', 'theirs'])
+    await assert.rejects(StateFile.open(at(name)), /the user 900 owns/, name)
+  assert.throws(() => requireRootsFile(at('missing/state'), '--state'), /create a directory in it/)
+  assert.equal(existsSync(at('missing')), false)
 })
 
 test('the kernel says whether the owner can write in a directory, so an ACL counts', { skip }, (t) => {
@@ -392,7 +439,7 @@ test('the kernel says whether the owner can write in a directory, so an ACL coun
 entries = [(1, 7, -1), (2, 7, ${uid}), (4, 0, -1), (16, 7, -1), (32, 0, -1)]
 os.setxattr(sys.argv[1], 'system.posix_acl_access', struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *e) for e in entries))`
   if (spawnSync('python3', ['-c', script, ofRoot]).status !== 0) return t.skip('needs ACLs')
-  const redirects = (id: number) => canExchange(join(ofRoot, 'secret'), { uid: id, gid: id })
+  const redirects = (id: number) => canReplacePath(join(ofRoot, 'secret'), { uid: id, gid: id })
   assert.deepEqual([redirects(uid), redirects(uid + 1), readdirSync(ofRoot)], [true, false, ['secret']])
 })
 

@@ -1,7 +1,7 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
 import { readFileSync, statSync } from 'node:fs'
-import { requireRootsFile } from '../../../home/root-paths.ts'
+import { isReservedFile, requireRootsFile } from '../../../home/root-paths.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { type Trust, type TrustedBlock, trustCheckpoint } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
@@ -21,10 +21,12 @@ export function loadStart(
   { checkpoint, cursor }: { readonly checkpoint?: string | undefined; readonly cursor?: string | undefined },
 ): Start {
   if (cursor === undefined)
-    return checkpoint !== undefined && isThere(checkpoint) ? readCheckpoint(trust, checkpoint) : { trust }
+    return checkpoint !== undefined && isSaved(checkpoint) ? readCheckpoint(trust, checkpoint) : { trust }
   const start = checkpoint === undefined ? { trust } : readCheckpoint(trust, checkpoint)
-  return isThere(cursor) ? { ...start, cursor: readTextFile(cursor) } : start
+  return isSaved(cursor) ? { ...start, cursor: readTextFile(cursor) } : start
 }
+
+const isSaved = (path: string) => isThere(path) && !isReservedFile(path)
 
 /** The time at which a stored cursor has yet to start, or 0. The consumer refuses a cursor that is invalid. */
 export function storedSince(cursor: string): number {

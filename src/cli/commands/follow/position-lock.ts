@@ -3,16 +3,21 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { Level } from 'level'
+import { claimDirectory } from '../../../home/owner.ts'
+import { requireRootsPath } from '../../../home/root-paths.ts'
 import { behindLinks } from '../../../storage/whole-file.ts'
 import { Failure } from '../../errors.ts'
 
 type Unlock = () => Promise<void>
 
-/** Undefined if the file cannot be locked, as on a read-only disk. @throws Failure if another process has the lock. */
+/** Undefined if the file cannot be locked, as on a read-only disk. @throws Failure if another process has the lock.
+ *  @throws HomeError if this process is root, and another user has created the lock. */
 export async function lockPosition(name: string): Promise<Unlock | undefined> {
   const path = behindLinks(name)
   if (statSync(dirname(path), { throwIfNoEntry: false })?.isDirectory() !== true) return undefined
   const directory = join(dirname(path), `.${basename(path)}.lock`)
+  claimDirectory(directory)
+  requireRootsPath(directory, { remedy: 'remove it' })
   for (const isRetry of [false, true]) {
     const lock = new Level(directory)
     try {

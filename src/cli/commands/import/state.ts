@@ -1,6 +1,6 @@
 // The state file of an import: all that a later run needs to make the very same messages again.
 import { createHash, type Hash } from 'node:crypto'
-import { requireRootsFile } from '../../../home/root-paths.ts'
+import { isReservedFile, requireRootsFile } from '../../../home/root-paths.ts'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
@@ -114,7 +114,7 @@ export class StateFile {
 
 /** Undefined if there is no file. @throws UsageError if it is anything but an intact state. */
 export function readState(path: string): State | undefined {
-  if (!isThere(path)) return undefined
+  if (!isThere(path) || isReservedFile(path)) return undefined
   const { type, checksum, ...state } = fieldsOf(readTextFile(path))
   if (type === typeOf(state) && checksum === checksumOf(state)) return state as unknown as State
   throw new UsageError(`${path} is damaged, or is not the state file of an import; restore it`)
