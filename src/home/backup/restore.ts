@@ -307,8 +307,7 @@ function accountsTarget(restoring: Restoring): { path?: string; wanted?: string 
   return { path: resolve(homePaths(home).accounts), wanted: path }
 }
 
-/** Without a record, a node would take its blocks' ages from their times, which a wrong clock may have written. So the
- *  blocks of a backup that has none count as new: no running time, and no block from before it (protocol E7). */
+/** The home's own record is of other blocks. Those of a backup without a record count as new (protocol E7). */
 async function restoreBlockAges({ home, contents, owner }: Restoring): Promise<void> {
   const path = homePaths(home).blockAges
   const record = new Bookmark(path)
