@@ -145,8 +145,6 @@ function expiry({ parcel, at, copies }: Fate): string | undefined {
  *  their `expiresAt` to be too far ahead. */
 function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): string | undefined {
   const { expiresAt, outcomes } = parcel
-  const isUnaware = ({ result, isReady, bestKnownHeight }: Post) =>
-    result === 'expired' && isReady && expiresAt > bestKnownHeight + chain.eraBlocks
   const wrong = outcomes.find((outcome) => {
     const { end, states, error } = outcome
     if (error === undefined)
@@ -154,7 +152,7 @@ function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): stri
     if (error.code !== 'refused' || error.status === undefined) return false
     // With a genesis file, a wait must not succeed without a proof (protocol CL11).
     if (isUnprovable(error)) return copies.length === 0
-    if (isTooFarAhead(error)) return !during(outcome, posts).some(isUnaware)
+    if (isTooFarAhead(error)) return !during(outcome, posts).some((post) => isUnaware(post, expiresAt, chain))
     return ![410, 422].includes(error.status) || end.height < expiresAt
   })
   const verdict = wrong?.error?.message ?? wrong?.states[at]?.state
@@ -163,13 +161,16 @@ function refusal({ parcel, at, posts, copies }: Fate, { chain }: Evidence): stri
 
 /** A send or a wait never says that a message is lost. It may call the outcome unknown, but the nodes here are honest, so that
  *  takes a passed expiry or a pruned block, and always the latter if the message is final (protocol CL13). */
-function unknown({ parcel, at, copies }: Fate, { application, chain }: Evidence): string | undefined {
+function unknown({ parcel, at, copies }: Fate, { application, chain, fates }: Evidence): string | undefined {
   const wrong = parcel.outcomes.find(({ kind, states, error, end }) => {
     if (error === undefined)
       return kind !== 'message' && ['expired', 'refused'].includes(states[at]?.state ?? '')
     if (error.code !== 'outcome-unknown') return false
     const cause = isStopped(error) ? (error.cause as ClientError) : error
     if (cause.status === 410) return isStopped(error) && application.plan.isSpread === true
+    // After a rollback, or at a node that lags without knowing it, the expiry of a stored message can be too far ahead.
+    if (isTooFarAhead(cause))
+      return !fates.some((each) => each.posts.some((post) => isUnaware(post, each.parcel.expiresAt, chain)))
     if (isStopped(error)) return true
     const mayBePruned = copies[0] !== undefined && end.height - copies[0].height >= chain.eraBlocks
     return end.height < parcel.expiresAt || (copies.length > 0 && !mayBePruned)
@@ -278,6 +279,11 @@ function during<T extends { readonly atMs: number }>({ start, end }: Outcome, ev
 /** The API says so only in words. */
 function isTooFarAhead({ message }: Error): boolean {
   return message.includes('is too far ahead')
+}
+
+/** Whether a node has refused an expiry that is too far ahead of every block that it knows of. */
+function isUnaware({ result, isReady, bestKnownHeight }: Post, expiresAt: number, chain: Chain): boolean {
+  return result === 'expired' && isReady && expiresAt > bestKnownHeight + chain.eraBlocks
 }
 
 function isUnprovable({ message }: Error): boolean {
