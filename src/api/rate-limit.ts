@@ -12,6 +12,8 @@ export const bodyBytesPerToken = 16 * 1024
 export class RateLimiter {
   readonly #limit: RateLimit
   readonly #buckets = new BoundedMap<string, TokenBucket>(maxAddresses)
+  /** The most recently used. A request consults its bucket several times, and moving it in the map is what costs. */
+  #latest: { readonly address: string; readonly bucket: TokenBucket } | undefined
 
   constructor(limit: RateLimit) {
     this.#limit = limit
@@ -52,10 +54,12 @@ export class RateLimiter {
   }
 
   #bucketOf(address: string, nowMs: number): TokenBucket {
+    if (this.#latest?.address === address) return this.#latest.bucket
     const { requestsPerSecond: perSecond, burst: capacity } = this.#limit
     const client = subscriberOf(address)
     const bucket = this.#buckets.get(client) ?? new TokenBucket({ perSecond, capacity }, nowMs)
     this.#buckets.set(client, bucket)
+    this.#latest = { address, bucket }
     return bucket
   }
 }

@@ -218,6 +218,7 @@ export function groupRefusal(items: readonly Pending[], limits: ProtocolLimits):
 }
 
 export function accepted(ids: readonly MessageId[], known: ReadonlySet<MessageId>): Accepted {
+  if (ids.length === 1 && known.size === 0) return { kind: 'accepted', ids }
   const seen = new Set(known)
   const duplicates: number[] = []
   for (const [index, id] of ids.entries()) {

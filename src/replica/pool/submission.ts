@@ -354,5 +354,11 @@ function ofClient(
   prepared: Pending[] | SubmitRefusal,
   client: string | undefined,
 ): Pending[] | SubmitRefusal {
-  return 'kind' in prepared || client === undefined ? prepared : prepared.map((item) => ({ ...item, client }))
+  if ('kind' in prepared || client === undefined) return prepared
+  // A spread that adds a field takes V8's slow path.
+  return prepared.map((item) =>
+    item.isHeld
+      ? { ...item, client }
+      : { id: item.id, message: item.message, sizeBytes: item.sizeBytes, client },
+  )
 }
