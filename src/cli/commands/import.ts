@@ -64,7 +64,7 @@ export function addImportCommand(program: Command, context: Context): void {
       'the character between the columns, or "tab" (default: the one in the first row)',
       delimiterOption,
     )
-    .option('--header', 'the first row names the columns, although it has a number or a date')
+    .option('--header', 'the first row names the columns, although it looks like data')
     .addOption(
       new Option('--columns <names>', 'the columns of a table without a header, separated by commas')
         .argParser(columnsOption)
@@ -122,14 +122,16 @@ async function importFile(path: string, options: Options, terminal: Terminal): P
     if (!options.dryRun) stateFile = await StateFile.open(statePath)
     const show = progressLine(terminal, { hasBar: true })
     const onRow = () => show('checking', file.offset, file.sizeBytes)
-    const plan = await planOf(file, { path: statePath, stored: readState(statePath) }, options, onRow)
+    const stored = readState(statePath)
+    const mayAsk =
+      stored === undefined && terminal.isInteractive && !(options.dryRun || options.yes || options.json)
+    const plan = await planOf(file, { path: statePath, stored }, { ...options, mayAsk }, onRow)
     let survey = options.complete ? completed(plan.survey, path) : plan.survey
     if (stateFile === undefined) {
       const lines = options.json ? [JSON.stringify(previewOf(plan, survey))] : previewLines(plan, survey)
       for (const line of lines) terminal.print(line)
     } else {
-      if (plan.stored === undefined && terminal.isInteractive && !options.yes && !options.json)
-        survey = await confirmed(plan, survey, options, terminal)
+      if (mayAsk) survey = await confirmed(plan, survey, options, terminal)
       if (survey.rows > 0) await send(plan, survey, stateFile, options, terminal)
     }
     if (survey.open !== undefined) throw heldBackFailure(survey.open, path)
@@ -139,11 +141,15 @@ async function importFile(path: string, options: Options, terminal: Terminal): P
   }
 }
 
-/** Shows a new import and asks. The answer also covers a last row without a line end. @throws Failure unless it is yes. */
+/** Shows a new import and asks. The answer also covers the table's doubts, and a last row without a line end.
+ *  @throws Failure unless it is yes. */
 async function confirmed(plan: Plan, survey: Survey, options: Options, terminal: Terminal): Promise<Survey> {
   const { open } = survey
   const shown = open?.problem === undefined ? completed(survey, plan.file.path) : survey
   for (const line of previewLines(plan, shown)) terminal.note(line)
+  const doubts = plan.table?.doubts ?? []
+  for (const { cause } of doubts)
+    terminal.note(`Warning: ${formatText(cause)}. Answer yes only if the columns and the rows are right.`)
   if (open !== undefined)
     terminal.note(
       `Line ${open.line} has no line end${open.problem === undefined ? '. Answer yes only if the last row is whole.' : ' and is not a valid row, so it is held back.'}`,
@@ -154,7 +160,7 @@ async function confirmed(plan: Plan, survey: Survey, options: Options, terminal:
       : `to the namespace ${formatText(JSON.stringify(options.namespace))}`
   if (await confirm(terminal, [`Send ${rowsText(shown.rows)} ${target}? This cannot be undone.`]))
     return shown
-  throw new Failure('nothing was sent')
+  throw new Failure(['nothing was sent', ...doubts.map(({ remedy }) => remedy)].join('; '))
 }
 
 async function send(

@@ -31,6 +31,11 @@ export default [
     killedBy: 'each refusal names its cause, and its hint leads to the right messages',
   },
   {
+    name: 'import-ignores-doubts',
+    patch: { file: 'cli/commands/import/plan.ts', from: '!options.mayAsk', to: 'false' },
+    killedBy: 'a first row that resembles the data below it is not taken for a header',
+  },
+  {
     name: 'import-sends-open-row',
     patch: { file: 'cli/commands/import/survey.ts', from: 'row.isOpen ?', to: 'false ?' },
     killedBy: 'a last row without a line end is held back, unless its syntax shows that it is whole',

@@ -9,7 +9,6 @@ import type { FileText } from './file-text.ts'
 import type { Row } from './row.ts'
 
 const byteOrderMark = Buffer.from('\ufeff')
-const notAnArray = 'expected one JSON array of rows; if each line is a row, pass --format jsonl'
 
 /** @throws UsageError that names the line. */
 export async function* arrayRowsOf(text: FileText): AsyncGenerator<Row> {
@@ -35,7 +34,9 @@ class ArraySplitter {
     this.#tokenizer.onToken = ({ token, offset }) => this.#onToken(token, offset)
     this.#tokenizer.onError = (error) => {
       if (error instanceof UsageError) throw error
-      throw this.#refusal(this.#depth === 0 ? notAnArray : `the element is not valid JSON (${error.message})`)
+      throw this.#refusal(
+        this.#depth === 0 ? this.#notAnArray() : `the element is not valid JSON (${error.message})`,
+      )
     }
   }
 
@@ -59,7 +60,7 @@ class ArraySplitter {
   #onToken(token: TokenType, offset: number): void {
     const isOutside = this.#depth === 0
     if (isOutside && (this.#stage !== 'before' || token !== TokenType.LEFT_BRACKET))
-      throw this.#refusal(notAnArray)
+      throw this.#refusal(this.#notAnArray())
     if (token === TokenType.LEFT_BRACKET || token === TokenType.LEFT_BRACE) this.#depth += 1
     if (token === TokenType.RIGHT_BRACKET || (token === TokenType.RIGHT_BRACE && this.#depth > 1))
       this.#depth -= 1
@@ -83,6 +84,17 @@ class ArraySplitter {
     }
     // A line end can only be whitespace, so its spelling is not data.
     return { text: withPlainLineEnds(text.trim()), line: this.#lineOf(text) }
+  }
+
+  /** JSON Lines would make one message of a whole array, so it is not proposed for an object around one. */
+  #notAnArray(): string {
+    const text = this.#rest.toString().trim()
+    const isWrapper =
+      this.#stage === 'before' && text.startsWith('{') && text.includes('[') && !text.includes('\n{')
+    const joined = this.#stage === 'after' ? 'import joined arrays from separate files, or ' : ''
+    return isWrapper
+      ? 'expected one JSON array of rows, but found an object; delete the text around the array that holds the rows'
+      : `expected one JSON array of rows; ${joined}pass --format jsonl if each line is one row`
   }
 
   /** The line of the first character that is not whitespace. */

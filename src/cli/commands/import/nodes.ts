@@ -95,7 +95,7 @@ export class Nodes implements Chain {
     )
     if (found.id !== id)
       throw new Failure(
-        `cannot tell which rows are final, because the chain was rolled back: its block ${height} has changed; find the last row with "diseq follow", and import the later ones from a file of their own`,
+        `cannot tell which rows are final, because the chain was rolled back: its block ${height} has changed; find the last row with "diseq follow", and import the later ones from a file of their own, with the header if there is one`,
       )
   }
 

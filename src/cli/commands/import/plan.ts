@@ -18,11 +18,13 @@ export interface Plan {
   readonly survey: Survey
 }
 
-/** Reads and checks the whole file. @throws UsageError */
+/** Reads and checks the whole file.
+ *  @param options `mayAsk` if the user will confirm a new import, which settles the table's doubts.
+ *  @throws UsageError */
 export async function planOf(
   file: Snapshot,
   { path: statePath, stored }: { readonly path: string; readonly stored: State | undefined },
-  options: LayoutOptions,
+  options: LayoutOptions & { readonly mayAsk?: boolean | undefined },
   onRow: () => void,
 ): Promise<Plan> {
   const { path } = file
@@ -31,13 +33,21 @@ export async function planOf(
     stored === undefined
       ? newLayout(path, options)
       : resumedLayout(stored.layout ?? unrecordedLayout(path, options), options, statePath)
-  if (stored === undefined && options.format === undefined && layout.format === 'lines')
-    await refuseTable(file.read(), path, layout)
+  const isFormatFromName = stored === undefined && options.format === undefined
+  if (isFormatFromName && layout.format === 'lines') await refuseTable(file.read(), path, layout)
   let table: Table | undefined
   const rows = rowsOf(file.read(), path, layout, (found) => {
+    const [doubt] = found.doubts
+    if (doubt !== undefined && stored === undefined && !options.mayAsk)
+      throw new UsageError(`${path}, ${doubt.cause}; ${doubt.remedy}`)
     table = found
   })
   const survey = await surveyOf(rows, { path, state: stored, onRow })
+  const onlyRow = survey.rows === 1 ? survey.last : undefined
+  if (isFormatFromName && layout.format === 'jsonl' && onlyRow?.text.match(/^\[\s*\{/))
+    throw new UsageError(
+      `${path}, line ${onlyRow.line}: the file is one array; pass --format json to send each element, or --format jsonl to send it as one message`,
+    )
   return { file, stored, layout, table, survey }
 }
 

@@ -6,6 +6,7 @@ import { UsageError } from '../../errors.ts'
 import { type Line, lineBytesMax, textOf } from '../../text-lines.ts'
 import type { FileText } from './file-text.ts'
 import type { Layout } from './layout.ts'
+import type { Doubt } from './row.ts'
 
 export interface CellRecord {
   readonly cells: readonly string[]
@@ -35,11 +36,17 @@ const causes: Readonly<Record<string, string>> = {
   INVALID_OPENING_QUOTE: `a quote is inside a cell; ${quoteRule}, or check --delimiter`,
 }
 
-/** The delimiter is undefined for a single column. @throws UsageError, also while iterating. */
+interface Delimiting {
+  /** Undefined for a single column. */
+  readonly delimiter: string | undefined
+  readonly doubt?: Doubt | undefined
+}
+
+/** @throws UsageError, also while iterating. */
 export async function tableOf(
   text: FileText,
   layout: Layout,
-): Promise<{ readonly delimiter: string | undefined; readonly records: AsyncGenerator<CellRecord> }> {
+): Promise<Delimiting & { readonly records: AsyncGenerator<CellRecord> }> {
   const pieces = textOf(text, text.path)
   const start = await headOf(pieces)
   // Excel's way to name the delimiter.
@@ -50,7 +57,9 @@ export async function tableOf(
     for await (const piece of pieces) yield piece.text
   }
   const isTsv = layout.format === 'tsv'
-  const delimiter = layout.delimiter ?? named ?? (isTsv ? '\t' : delimiterOf(head, text.path))
+  const stated = layout.delimiter ?? named ?? (isTsv ? '\t' : undefined)
+  const { delimiter, doubt }: Delimiting =
+    stated === undefined ? delimiterOf(head, text.path) : { delimiter: stated }
   // A single column gets them all, so that a title above the real header is not taken for its name.
   const delimiters = delimiter === undefined ? usualDelimiters : [delimiter]
   const laterNames =
@@ -58,7 +67,7 @@ export async function tableOf(
   // The header shows whether a space is part of the delimiter, as in "order, item".
   const ltrim = laterNames.length > 0 && laterNames.every((name) => name.startsWith(' '))
   const options = { delimiter: delimiters, ...(isTsv ? { quote: false } : { ltrim }) }
-  return { delimiter, records: recordsOf(texts(), options, text.path, hint === '' ? 1 : 2) }
+  return { delimiter, doubt, records: recordsOf(texts(), options, text.path, hint === '' ? 1 : 2) }
 }
 
 /** The delimiter that splits most of the first lines into the same number of cells, if there is one. */
@@ -124,21 +133,23 @@ async function* recordsOf(
   if (error && !isOpen) throw new UsageError(problemOf(error))
 }
 
-/** The delimiter that the first row has outside quotes. If it has several, as in "item;price, net", only one may fit the
- *  next rows. @throws UsageError otherwise. */
-function delimiterOf(head: string, path: string): string | undefined {
+/** The delimiter that the first row has outside quotes. If it has several, as in "item;price, net", it is the one that
+ *  fits the next rows, and in doubt if several do. @throws UsageError if none does. */
+function delimiterOf(head: string, path: string): Delimiting {
   const found = usualDelimiters.filter((delimiter) => (sampleOf(head, { delimiter })[0]?.length ?? 0) > 1)
-  if (found.length <= 1) return found[0]
+  if (found.length <= 1) return { delimiter: found[0] }
   const wholeLines = head.slice(0, Math.max(head.lastIndexOf('\n'), head.lastIndexOf('\r')) + 1)
   const fitting = found.filter((delimiter) => {
     const [first, ...others] = sampleOf(wholeLines, { delimiter, relax_quotes: true })
     return others.every((cells) => cells.length === first?.length)
   })
-  if (fitting.length === 1) return fitting[0]
+  if (fitting.length === 1) return { delimiter: fitting[0] }
   const line = head.slice(0, head.search(/\S/)).split(/\r\n|\n|\r/).length
-  throw new UsageError(
-    `${path}, line ${line}: the first row contains ${found.map((each) => JSON.stringify(each)).join(' and ')}; name the one between columns with ${found.map(delimiterOptionOf).join(' or ')}`,
-  )
+  const cause = `line ${line}: the first row contains ${found.map((each) => JSON.stringify(each)).join(' and ')}`
+  const remedy = `name the one between columns with ${found.map(delimiterOptionOf).join(' or ')}`
+  if (fitting.length === 0) throw new UsageError(`${path}, ${cause}; ${remedy}`)
+  // Cells often contain a comma, as in "12,5".
+  return { delimiter: fitting.find((delimiter) => delimiter !== ','), doubt: { cause, remedy } }
 }
 
 const delimiterOptionOf = (delimiter: string) =>

@@ -9,3 +9,10 @@ export interface Row extends Line {
    *  become valid, or an earlier release may have sent it. */
   readonly problem?: string | undefined
 }
+
+/** A reading of a table that is likely, but not certain. A new import asks about it, or else refuses the file. */
+export interface Doubt {
+  /** Starts with the line. */
+  readonly cause: string
+  readonly remedy: string
+}

@@ -26,7 +26,7 @@ export async function surveyOf(
   const sent = state?.sent ?? state?.final ?? new RowDigest().prefix()
   const changed = () =>
     new UsageError(
-      `${path}: its first ${formatCount(sent.rows)} rows were sent, and are no longer the same; use the first run's options, restore the rows and only append, or put the new rows in a file of their own`,
+      `${path}: its first ${formatCount(sent.rows)} rows were sent, and are no longer the same; use the first run's options, restore the rows and only append, or put the new rows in a file of their own, with the header if there is one`,
     )
   const digest = new RowDigest()
   let survey: Survey = { rows: 0, start: [], last: undefined, largest: undefined }

@@ -3,14 +3,15 @@
 import { UsageError } from '../../errors.ts'
 import { plural } from '../../format.ts'
 import type { FileText } from './file-text.ts'
-import { headerProblemOf, strayRowTestOf } from './headers.ts'
+import { columnsDoubtOf, headerDoubtOf, headerProblemOf, strayRowTestOf, totalRowTest } from './headers.ts'
 import type { Layout } from './layout.ts'
 import { type CellRecord, hasUsualDelimiter, tableOf } from './records.ts'
-import type { Row } from './row.ts'
+import type { Doubt, Row } from './row.ts'
 
 export interface Table {
   readonly columns: readonly string[]
   readonly delimiter: string | undefined
+  readonly doubts: readonly Doubt[]
 }
 
 /** How many of the first records are searched for a header below a title. */
@@ -25,7 +26,7 @@ export async function* tableRowsOf(
   onTable?: (table: Table) => void,
 ): AsyncGenerator<Row> {
   const { path } = text
-  const { delimiter, records: all } = await tableOf(text, layout)
+  const { delimiter, doubt, records: all } = await tableOf(text, layout)
   const records = filledRecordsOf(all, layout, path)
   const start: CellRecord[] = []
   while (start.length < startRecords) {
@@ -35,14 +36,17 @@ export async function* tableRowsOf(
   }
   if (start.length === 0) return
   const hasHeader = layout.columns === undefined
-  const names = layout.columns ?? headerOf(start, layout, path)
-  onTable?.({ columns: names.filter((name) => name !== ''), delimiter })
+  const trimmedStart = start.map((record) => ({ ...record, cells: trimmedOf(record.cells) }))
+  const names = layout.columns ?? headerOf(trimmedStart[0] as CellRecord, layout, path)
+  const doubts = [doubt, namesDoubtOf(trimmedStart, layout)].filter((each) => each !== undefined)
+  onTable?.({ columns: names.filter((name) => name !== ''), delimiter, doubts })
   const strayOf = strayRowTestOf(names, hasHeader)
+  const totalOf = totalRowTest()
   const objectOf = writerOf(names)
   const rowOf = ({ cells, line, isOpen = false, problem }: CellRecord, isFirst: boolean): Row => {
     const trimmed = trimmedOf(cells)
     const misfit = misfitOf(trimmed, names, hasHeader)
-    const cause = strayOf(trimmed, isFirst) ?? misfit
+    const cause = strayOf(trimmed, isFirst) ?? totalOf(trimmed) ?? misfit
     const message = problem ?? (cause && `${path}, line ${line}: ${cause}`)
     if (misfit !== undefined && !isOpen) throw new UsageError(message)
     return { text: objectOf(cells), line, isOpen, problem: message }
@@ -67,15 +71,19 @@ async function* filledRecordsOf(
   }
 }
 
-function headerOf(start: readonly CellRecord[], layout: Layout, path: string): readonly string[] {
-  const records = start.map((record) => ({ ...record, cells: trimmedOf(record.cells) }))
-  const { cells: names, line, problem } = records[0] as CellRecord
+function namesDoubtOf(start: readonly CellRecord[], { columns, header }: Layout): Doubt | undefined {
+  if (columns !== undefined) return columnsDoubtOf(columns, start)
+  return header ? undefined : headerDoubtOf(start)
+}
+
+function headerOf(first: CellRecord, layout: Layout, path: string): readonly string[] {
+  const { cells: names, line, problem } = first
   if (problem !== undefined) throw new UsageError(problem)
   if (layout.isQuotingUnknown && names.length === 1 && hasUsualDelimiter(names[0] as string))
     throw new UsageError(
       `${path}, line ${line}: the first row has no tab; pass --format tsv if it names a single column, or --format csv if another character separates columns; if it is a title, delete it`,
     )
-  const cause = headerProblemOf(records, layout.header === true)
+  const cause = headerProblemOf(first, layout.header === true)
   if (cause !== undefined) throw new UsageError(`${path}, ${cause}`)
   return names
 }
@@ -85,16 +93,18 @@ function misfitOf(
   names: readonly string[],
   hasHeader: boolean,
 ): string | undefined {
-  const remedy = hasHeader
-    ? 'the first row must be a header that names every column, so delete any title above it'
-    : '--columns must name every column'
   if (cells.length !== names.length) {
     const counts = `${plural(cells.length, 'cell')}, but ${hasHeader ? 'the header' : '--columns'} has ${names.length}`
     if (cells.length < names.length) return `${counts}; complete the row, or delete it if it is not data`
-    return `${counts}; ${remedy}${names.length === 1 ? ' (for a single column, pass --delimiter tab)' : ''}`
+    const remedy = hasHeader ? 'delete any title above the header' : 'name every column'
+    return `${counts}; ${remedy}, or ${names.length === 1 ? 'pass --delimiter tab for a single column' : 'correct this row'}`
   }
   const unnamed = cells.findIndex((cell, at) => cell !== '' && names[at] === '')
-  return unnamed < 0 ? undefined : `column ${unnamed + 1} has a value but no name; ${remedy}`
+  if (unnamed < 0) return undefined
+  const remedy = hasHeader
+    ? 'name it in the header, delete any title above the header, or pass --columns if the file has no header'
+    : 'name it in --columns'
+  return `column ${unnamed + 1} has a value but no name; ${remedy}`
 }
 
 /** Joins the text itself, because an object would reorder keys that are numbers. */

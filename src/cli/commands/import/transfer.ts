@@ -78,7 +78,7 @@ async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Cha
   const range = { from: state.anchor.height + 1, to: latest.height }
   if (await wasSent(chain, { text: row.text, timestamps, isSigned: state.sender !== null }, range))
     throw new Failure(
-      `the state file is outdated: line ${row.line} was sent after it was written; restore the latest one, or find the last row with "diseq follow", and import the later ones from a file of their own`,
+      `the state file is outdated: line ${row.line} was sent after it was written; restore the latest one, or find the last row with "diseq follow", and import the later ones from a file of their own, with the header if there is one`,
     )
 }
 

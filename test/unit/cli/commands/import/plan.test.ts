@@ -48,6 +48,9 @@ test('a file whose layout is certain needs no option', async (t) => {
   const cases: [string, Content, string[]][] = [
     ['a.CSV', ordersCsv, orders],
     ['a.csv', 'Q1,sales 2026,2fa,may\n1,2,3,4\n', ['{"Q1":"1","sales 2026":"2","2fa":"3","may":"4"}']],
+    ['a.csv', 'x,y\nn/a,-\n1,2\n', ['{"x":"n/a","y":"-"}', '{"x":"1","y":"2"}']],
+    ['a.csv', 'address1,md5\n1 Elm St,d41d8cd9\n', ['{"address1":"1 Elm St","md5":"d41d8cd9"}']],
+    ['a.jsonl', '[1,2]\n', ['[1,2]']],
     ['a.csv', 'item;price, net\nbolts;12\n', ['{"item":"bolts","price, net":"12"}']],
     ['a.csv', 'key,value\nhost,a\nport,80\n', ['{"key":"host","value":"a"}', '{"key":"port","value":"80"}']],
     ['a.csv', 'from,to\n-,-\nto,acme\n', ['{"from":"-","to":"-"}', '{"from":"to","to":"acme"}']],
@@ -128,6 +131,14 @@ test('each refusal names its cause, and its hint leads to the right messages', a
       '--format jsonl',
       ['{"a":1}', '{"a":2}'],
     ],
+    [
+      'a.jsonl',
+      '[{"a":1},{"a":2}]\n',
+      /line 1: the file is one array/,
+      '--format json',
+      ['{"a":1}', '{"a":2}'],
+    ],
+    ['a.csv', 'type,n\ntype,x\n', /line 1: "type" looks like data/, '--header', ['{"type":"type","n":"x"}']],
     ['a.jsonl', '[\n1,\n2]\n', /line 1: expected one JSON value/, '--format json', ['1', '2']],
     [
       'a.csv',
@@ -149,7 +160,7 @@ test('each refusal names its cause, and its hint leads to the right messages', a
 })
 
 test('a first row with a number or a date in any usual spelling is not taken for a header', async (t) => {
-  const numbers = ['-1,234.50', '1 234,5 €', '$12', '1E+5', '(5)', '12 %', 'EUR 12']
+  const numbers = ['-1,234.50', '1 234,5 €', '$12', '1E+5', '(5)', '12 %', 'EUR 12', '１２']
   const dates = [
     '2026-03-04T10:00:00Z',
     '04.01.2026',
@@ -162,10 +173,70 @@ test('a first row with a number or a date in any usual spelling is not taken for
     assert.match((await dryRun(saved(t, 'a.csv', `bolts,"${value}"\nnuts,x\n`))).err, /number or date/, value)
 })
 
+test('a first row that resembles the data below it is not taken for a header', async (t) => {
+  const columns = [
+    ['ORD-1001', 'ORD-1002'],
+    ['550e8400-e29b-41d4-a716-446655440000', '6fa459ea-ee8a-3ca4-894e-db77e160355e'],
+    ['alice@example.com', 'bob@example.com'],
+    ['12.5 kg', '5 kg'],
+    ['4. März 2026', '15. Mai 2026'],
+    ['shipped', 'shipped'],
+    ['\\N', 'gate'],
+  ]
+  for (const [first, second] of columns) {
+    const path = saved(t, 'a.csv', `bolts,${first}\nnuts,${second}\n`)
+    assert.match((await dryRun(path)).err, /line 1: .* looks like data.* --columns NAME1,NAME2/, first)
+    const { messages } = await dryRun(path, ['--columns', 'item,x'])
+    assert.deepEqual(
+      messages.map((text) => JSON.parse(text).x),
+      [first, second],
+    )
+  }
+})
+
+test('a row is a total only if it says so and sums a column', async (t) => {
+  const errorOf = async (last: string) =>
+    (await dryRun(saved(t, 'a.csv', `payee;amount\nacme;1.250,50 €\nbolt;-0,25 €\n${last}\n`))).err
+  assert.match(await errorOf('Summe:;1.250,25 €'), /line 4: this row is the total/)
+  assert.deepEqual([await errorOf('Total;80,00 €'), await errorOf('cargo;1.250,25 €')], ['', ''])
+})
+
+test('at a terminal, a doubt is part of the question, and nothing else settles it', async (t) => {
+  const cases: [content: string, shown: RegExp, remedy: RegExp][] = [
+    [
+      'item;price, net\nbolts;12,5\n',
+      /"item", "price, net"\n.*Warning: line 1: .* "," and ";"/s,
+      /--delimiter/,
+    ],
+    [
+      'item,price\nbolts,free\nnuts,2\npins,3\n',
+      /rows: +3\n.*Warning: line 2: .* second header/s,
+      /--header/,
+    ],
+  ]
+  for (const [content, shown, remedy] of cases) {
+    const path = saved(t, 'a.csv', content)
+    const run = (...flags: string[]) =>
+      diseq(['import', path, ...flags], { input: 'no\n', isInteractive: true })
+    const { code, err } = await run()
+    assert.equal(code, 1)
+    assert.match(err, shown)
+    assert.match(err.split('nothing was sent')[1] ?? '', remedy)
+    for (const flag of ['--yes', '--json', '--dry-run']) assert.equal((await run(flag)).code, 2, flag)
+  }
+})
+
 test('a line that is not a row is named, and the file is right without it', async (t) => {
   const cases: [content: string, cause: RegExp, lines: number[]][] = [
-    ['Account:,4711\n,\nid,item\n17,bolts\n18,nuts\n', /line 3: .* second header.* title/, [1]],
+    [
+      'Account:,4711\n,\nid,item\n17,bolts\n18,nuts\n',
+      /line 1: .* "4711".* if it is a title, delete it/,
+      [1],
+    ],
     ['Report,Sales\n\nid,item\n17,bolts\n18,nuts\n', /line 3: .* second header.* title/, [1]],
+    ['Customer,Acme\nid,item\n17,bolts\n18,nuts\n', /line 2: .* second header.* title/, [1]],
+    ['id,item\nno.,\n17,bolts\n18,nuts\n', /line 2: .* second header.* units/, [2]],
+    ['id,item\n17,bolts\n18,nuts\n35,Total\n', /line 4: .* the total of the rows above it; delete/, [4]],
     ['id,item\n--,----\n17,bolts\n18,nuts\n', /line 2: .* underlines the header; delete/, [2]],
     ['id,item\n17,bolts\nID, Item\n18,nuts\n', /line 3: the header is repeated.* delete/, [3]],
     ['id,item\n17,bolts\n18,nuts\n(2 rows)\n', /line 4: .* count of rows; delete/, [4]],
@@ -196,6 +267,13 @@ test('no option makes an import send what it would garble', async (t) => {
     ],
     ['a.csv', 'id,item,price\n-,,$\n17,bolts,5\n', '--yes', /line 2: .* second header.* units/],
     ['a.csv', ordersCsv, '--columns item,id', /line 1: the file has a header; omit --columns/],
+    ['a.csv', ordersCsv, '--columns order,part', /line 1: this looks like a header; .* omit --columns/],
+    [
+      'a.json',
+      '{"rows":[{"a":1}]}\n',
+      '--yes',
+      /found an object; delete the text around the array that holds the rows$/,
+    ],
     ['a.csv', '17,bolts\n', '--columns id', /line 1: 2 cells, but --columns has 1/],
     ['a.csv', ordersCsv, '--columns id,id', /distinct names/],
     ['a.csv', ordersCsv, '--columns a,b --header', /cannot be used with/],

@@ -56,11 +56,11 @@ test('a file that is ambiguous or broken is refused with the line and the cause'
   const cases: [Format, string | Buffer, RegExp][] = [
     ['csv', 'a,b\r\n"x\r\ny",2\r\n\r\n3\r\n', /^f, line 5: 1 cell, but the header has 2/],
     ['csv', 'Orders of May\na;b\n1;2\n', /^f, line 2: 2 cells, but the header has 1/],
-    ['csv', 'Orders of May,\na,b\n1,2\n', /^f, line 2: this looks like a second header/],
+    ['csv', 'Orders of May,\na,b\n1,2\n', /^f, line 2: column 2 has a value but no name; .* title/],
     ['csv', 'a,\n1,2\n', /^f, line 2: column 2 has a value but no name/],
     ['csv', 'a,a\n1,2\n', /^f, line 1: two columns are named "a"/],
     ['csv', '\ufeffa,b\n1,2\n\ufeffa,b\n3,4\n', /^f, line 3: the header is repeated/],
-    ['csv', 'a;b, net\n1;2,5\n', /contains "," and ";"; .* --delimiter/],
+    ['csv', 'a;b, net\n1;2;3\n', /contains "," and ";"; .* --delimiter/],
     ['csv', 'a,b\n1,2\n"3,4\n5,6\n', /^f, line 3: a quote is never closed/],
     ['csv', 'a,b\n1,5" disk\n', /^f, line 2: a quote is inside a cell/],
     ['csv', latin1, /^f: line 3 is not UTF-8/],
