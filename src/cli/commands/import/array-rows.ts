@@ -2,7 +2,6 @@
 // large numbers.
 import Tokenizer from '@streamparser/json/tokenizer.js'
 import TokenType from '@streamparser/json/utils/types/tokenType.js'
-import { withPlainLineEnds } from '../../../codec/index.ts'
 import { UsageError } from '../../errors.ts'
 import { lineBytesMax } from '../../text-lines.ts'
 import type { FileText } from './file-text.ts'
@@ -82,8 +81,7 @@ class ArraySplitter {
     } catch (error) {
       throw this.#refusal(`the element is not valid JSON (${(error as Error).message})`)
     }
-    // A line end can only be whitespace, so its spelling is not data.
-    return { text: withPlainLineEnds(text.trim()), line: this.#lineOf(text) }
+    return { text: onOneLine(text.trim()), line: this.#lineOf(text) }
   }
 
   /** JSON Lines would make one message of a whole array, so it is not proposed for an object around one. */
@@ -108,3 +106,8 @@ class ArraySplitter {
 }
 
 const lineEndsIn = (text: string) => text.match(/\r\n|\n|\r/g)?.length ?? 0
+
+/** Indentation belongs to the file, so an element that spans lines becomes the message that a compact file would give. */
+function onOneLine(json: string): string {
+  return lineEndsIn(json) === 0 ? json : json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/gs, '$1')
+}

@@ -94,7 +94,7 @@ test('the elements of a JSON array keep their text, wherever the chunks end', as
   const awkward = [
     '{"id": 1790123456789012345, "n": 1.0}',
     '"\\ud83d\\ude00\\ud83d\\u00e9\\n],😀\ufeff"',
-    '[\n 1e400\n]',
+    '[ 1e400 ]',
   ]
   const element = fc.oneof(fc.constantFrom(...awkward), fc.json({ stringUnit: 'binary' }))
   const space = fc.constantFrom('', ' ', '\r\n\t')
@@ -104,7 +104,20 @@ test('the elements of a JSON array keep their text, wherever the chunks end', as
       assert.deepEqual(await textsOf('json', content, { size }), texts)
     }),
   )
-  assert.deepEqual(await textsOf('json', '[{\r\n"a": 1}]'), ['{\n"a": 1}'])
+})
+
+test('an indented JSON array gives the messages of the compact one', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.jsonValue({ stringUnit: 'binary' })), async (values) =>
+      assert.deepEqual(
+        await textsOf('json', JSON.stringify(values, null, 2)),
+        values.map((value) => JSON.stringify(value)),
+      ),
+    ),
+  )
+  assert.deepEqual(await textsOf('json', '[{\r\n\t"a \\" b": 1790123456789012345.0\r\n}]'), [
+    '{"a \\" b":1790123456789012345.0}',
+  ])
 })
 
 test('a file that is cut at any byte yields no wrong row that counts as whole', async () => {
