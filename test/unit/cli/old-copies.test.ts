@@ -23,10 +23,11 @@ const aPeer = () => publicKeysOf(randomKeys()).peerId
 
 /** A validator's home with an account and a sentry. */
 async function aHome(t: TestContext) {
-  // The home's node is stopped, and another may be running on its port.
-  t.mock.method(Client.prototype, 'status', () =>
-    Promise.reject(new ClientError('unreachable', 'stopped', { node: '' })),
-  )
+  // The home's node is stopped, and another may be running on its port. A second mock would outlive the test.
+  if (!('mock' in Client.prototype.status))
+    t.mock.method(Client.prototype, 'status', () =>
+      Promise.reject(new ClientError('unreachable', 'stopped', { node: '' })),
+    )
   const options = { ...defaultTestnetOptions, validators: 1 }
   const home = makeTestnet(join(tempDir(t), 'net'), options, Date.now()).nodes[0]?.home ?? ''
   const [paths, sentry] = [homePaths(home), aPeer()]

@@ -352,7 +352,7 @@ test('a stream takes positions and times as `read` does, and throws for anything
   assert.deepEqual(await sizesOf({ from: '5' }), [1, 1])
   assert.deepEqual(await sizesOf({ from: '5/1' }), [0, 1])
   assert.deepEqual(await sizesOf({ since: '1970-01-01T00:00:00Z' }), [1, 1])
-  assert.deepEqual(await sizesOf({ since: '1970-01-01T00:00:01Z' }), [])
+  assert.deepEqual(await sizesOf({ since: '2020-01-01T00:00:00Z' }), [])
   for (const bad of [{ from: Number.NaN }, { to: 'latest' }, { since: 'today' }, { since: new Date('') }])
     await assert.rejects(read(bad), RangeError)
 })

@@ -48,7 +48,9 @@ test('a connection sends and signs json, and names the remedy for a mistaken mes
   await assert.rejects(diseq.send({ data: { px: 1 } }), /pass it as json instead of data/)
   await assert.rejects(diseq.send({ data: 'a', json: 1 }), /both data and json/)
   await assert.rejects(diseq.send({ namespace: 'a' }), /needs data or json/)
-  await assert.rejects(diseq.send(diseq.sign({ data: 'a' })), /got a promise; await .* sign/)
-  await assert.rejects(diseq.send([diseq.sign({ data: 'a' })]), /got a promise; await .* sign/)
+  const signing = diseq.sign({ data: 'a' })
+  await assert.rejects(diseq.send(signing), /got a promise; await .* sign/)
+  await assert.rejects(diseq.send([signing]), /got a promise; await .* sign/)
+  await signing
   await assert.rejects(diseq.close({ timeoutMs: 0 }), { code: 'timeout' })
 })
