@@ -24,7 +24,7 @@ const aPeer = () => publicKeysOf(randomKeys()).peerId
 /** A validator's home with an account and a sentry. */
 async function aHome(t: TestContext) {
   // The home's node is stopped, and another may be running on its port. A second mock would outlive the test.
-  if (!('mock' in Client.prototype.status))
+  if (Client.prototype.status.mock === undefined)
     t.mock.method(Client.prototype, 'status', () =>
       Promise.reject(new ClientError('unreachable', 'stopped', { node: '' })),
     )
