@@ -39,8 +39,9 @@ class Refusals:
         elif isinstance(error, BusyError) and (
             error.status == 429 or error.code not in ('', 'no-validator', 'other-node')
         ):
-            # The node may take the smaller ones. An import can wait longest.
-            refused = [max(request, key=lambda each: (bool(each.call and each.call.quota_timeout), each.size))]
+            # Unless the node names a message, it may take the smaller ones. An import can wait longest.
+            largest = max(request, key=lambda each: (bool(each.call and each.call.quota_timeout), each.size))
+            refused = [_named_in(request, error)[0] or largest]
         elif isinstance(error, RefusedError):
             if (entry := self._blame(link, request, error)) is None:
                 return
@@ -115,11 +116,8 @@ class Refusals:
     def _blame(self, link: Link, request: Sequence[QueueEntry], error: Error) -> QueueEntry | None:
         """The entry that has caused a refusal, cut down to one message unless it is a group; None if that takes a
         smaller request to find out. The messages before it are still sent."""
-        ends, index = list(accumulate(len(each.messages) for each in request)), error._index_in_request
-        entry, offset = request[0], None
-        if index is not None and 0 <= index < ends[-1]:
-            at = bisect_right(ends, index)
-            entry, offset = request[at], index - ends[at] + len(request[at].messages)
+        named, offset = _named_in(request, error)
+        entry = named or request[0]
         if offset is None and (len(request) > 1 or entry.is_divisible):
             link.max_bytes = sum(each.size for each in request) / 2
             return None
@@ -168,6 +166,15 @@ class Refusals:
             own.index = None
         self._queue.end(entry.call, own)
         entry.patience = None
+
+
+def _named_in(request: Sequence[QueueEntry], error: Error) -> tuple[QueueEntry, int] | tuple[None, None]:
+    """The entry with the message that a refusal names, and the index of the message in that entry."""
+    ends, index = list(accumulate(len(each.messages) for each in request)), error._index_in_request
+    if index is None or not 0 <= index < ends[-1]:
+        return None, None
+    at = bisect_right(ends, index)
+    return request[at], index - ends[at] + len(request[at].messages)
 
 
 def _lasting_refusals(entry: QueueEntry) -> list[Error]:

@@ -19,6 +19,7 @@ from diseq import AsyncClient, Client, Message
 from diseq._link import Link
 from diseq._positions import root_of
 from diseq._queue import Queue, QueueEntry
+from diseq._refusals import Refusals
 from diseq._submission import Submission
 from diseq._verifier.set_chains import height_of_link
 from diseq._verifier.trees import leaf_hash, levels_up, tree_root
@@ -46,6 +47,18 @@ class Pauses(unittest.TestCase):
                 self.assertEqual(queue.next_request(link), [])
             other = add(100, 'other')
             self.assertEqual(queue.next_request(link), [other])
+
+    def test_the_message_that_a_busy_node_names_is_paused_although_another_is_larger(self) -> None:
+        queue, failover = Queue(repeats_are_retries=False), mock.Mock(genesis_hash=None)
+        link = Link(mock.Mock(), 'node', 0)
+        queue.start(link)
+        for message in Message('a large order', 'orders'), Message('x', 'stuck'):
+            queue.add(Submission(failover, [message], 60), [message])
+        order, _ = request = queue.next_request(link)
+        error = diseq.BusyError('the pool is full', code='pool-full', status=503)
+        error._index_in_request = 1
+        Refusals(failover, queue).note(link, request, error)
+        self.assertEqual(queue.next_request(link), [order])
 
 
 class Repeats(unittest.TestCase):

@@ -66,11 +66,15 @@ function withFollowers(link: Link, first: Entry): Entry[] {
   return entries
 }
 
-/** The node lacks room or quota, perhaps only for one namespace. The largest in the request waits, and the others go on. */
+/** The node lacks room or quota, perhaps only for one namespace. The one that it names waits, or else the largest in the
+ *  request, and the others go on. */
 function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonly Part[], error: Busy): void {
-  const groups = Map.groupBy(parts, ({ entry }) => entry.keys.at(-1)).values()
+  const groups = [...Map.groupBy(parts, ({ entry }) => entry.keys.at(-1)).values()]
+  const [blamed] = blame(parts, error.index)
   const sizeOf = (group: readonly Part[]) => group.reduce((sum, { entry }) => sum + entry.sizeBytes, 0)
-  const group = [...groups].reduce((largest, each) => (sizeOf(each) > sizeOf(largest) ? each : largest))
+  const group =
+    groups.find((each) => blamed !== undefined && each.includes(blamed)) ??
+    groups.reduce((largest, each) => (sizeOf(each) > sizeOf(largest) ? each : largest))
   const [{ entry: first }, nowMs] = [group[0] as Part, now()]
   for (const { entry } of group) entry.stuckSinceMs ??= nowMs
   const waitedMs = nowMs - Math.max(first.stuckSinceMs ?? nowMs, link.startedAtMs)
@@ -82,9 +86,11 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
   }
   for (const { entry } of group) entry.pause(link.node, nowMs + error.waitMs)
   link.activeAtMs = nowMs + error.waitMs
+  if (!isTooLong) return
+  // The index is that of the shared request, and means nothing to a caller.
+  const refusal = error.index === undefined ? error : new Busy(withOutcome(error, {}) as ClientError, error)
   // An entry that may be stored stays in the queue after its call, so the calls behind it need an error of their own.
-  if (isTooLong)
-    link.refuse(first.mayBeStored ? withFollowers(link, first) : alike(link, first, undefined), error)
+  link.refuse(first.mayBeStored ? withFollowers(link, first) : alike(link, first, undefined), refusal)
 }
 
 /** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */

@@ -1,11 +1,11 @@
 // Detects that no validator admits a follower's batches. Validators drop them silently, so the follower would otherwise
-// keep acknowledging messages that never become final. Its account may lack only some namespaces, so only writes to the
-// namespaces of overdue batches are refused.
+// keep acknowledging messages that never become final. Its account may lack only some namespaces, so each namespace is
+// judged separately.
 import type { ApiPorts, SubmitRefusal, WarningView } from '../../api/index.ts'
 import { isTrailer, peerIdOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { ChainReplica } from '../../replica/index.ts'
-import type { Message, PeerId } from '../../types/index.ts'
+import type { Batch, Message, PeerId } from '../../types/index.ts'
 import type { Parts } from '../parts.ts'
 
 const patienceMs = 60_000
@@ -23,20 +23,20 @@ interface Observation {
 export class WriteWatch {
   /** Since when the node has been a follower that is in sync and hears from a quorum. */
   #servedSinceMs = Number.POSITIVE_INFINITY
-  #finalAtMs = Number.NEGATIVE_INFINITY
+  /** When the node's own messages last became final in each namespace, if that was within `patienceMs`. */
+  readonly #finalAtMs = new Map<Namespace, number>()
   #overdue: ReadonlySet<Namespace> = new Set()
-  #isStuck = false
 
   check(nowMs: number, { isServed, namespacesPendingFor }: Observation): void {
     this.#servedSinceMs = isServed ? Math.min(this.#servedSinceMs, nowMs) : Number.POSITIVE_INFINITY
     this.#overdue = nowMs - this.#servedSinceMs >= patienceMs ? namespacesPendingFor(patienceMs) : new Set()
-    this.#isStuck = nowMs - this.#finalAtMs >= patienceMs
+    for (const [namespace, atMs] of this.#finalAtMs)
+      if (nowMs - atMs >= patienceMs) this.#finalAtMs.delete(namespace)
   }
 
-  /** Call when a block includes one of the node's own batches. */
-  noteFinal(nowMs: number): void {
-    this.#finalAtMs = nowMs
-    this.#isStuck = false
+  /** Call with the namespaces of the node's own batches that a block has included. */
+  noteFinal(nowMs: number, namespaces: Iterable<Namespace>): void {
+    for (const namespace of namespaces) this.#finalAtMs.set(namespace, nowMs)
   }
 
   warnings(): WarningView[] {
@@ -44,11 +44,19 @@ export class WriteWatch {
     return this.#overdue.size > 0 ? [{ code: 'writes-not-accepted', reason }] : []
   }
 
-  /** Undefined while some of its batches become final, as under a load above its quota. */
+  /** Refuses a write to a namespace that is overdue and makes no progress, because it would fill the pool for the others. A
+   *  namespace that is merely above the quota does make progress. */
   refusalOf(messages: readonly Message[]): SubmitRefusal | undefined {
-    if (!this.#isStuck || !messages.some(({ namespace }) => this.#overdue.has(namespace))) return undefined
-    const reason = "no validator accepts this node's messages in this namespace; send them to another node"
-    return { kind: 'refused', code: 'no-validator', reason }
+    const isStuck = ({ namespace }: Message) =>
+      this.#overdue.has(namespace) && !this.#finalAtMs.has(namespace)
+    const index = messages.findIndex(isStuck)
+    if (index < 0) return undefined
+    const reason =
+      "no validator has accepted this node's messages in this namespace for a minute; check the namespaces and the quota of its account, or send them to another node"
+    // After `no-validator`, a client leaves the node with all of its namespaces. After `pool-full`, it pauses only this one.
+    return this.#finalAtMs.size === 0 && messages.every(isStuck)
+      ? { kind: 'refused', code: 'no-validator', reason }
+      : { kind: 'refused', code: 'pool-full', reason, index }
   }
 }
 
@@ -68,22 +76,27 @@ export function watchWrites(
       isQuorum(thresholds, powerOf(powers, new Set(ports.progress().online)))
     watch.check(performance.now(), {
       isServed,
-      namespacesPendingFor: (durationMs) => ownNamespacesUntil(replica, Date.now() - durationMs),
+      namespacesPendingFor: (durationMs) => namespacesIn(ownBatchesUntil(replica, Date.now() - durationMs)),
     })
   }
   const timer = setInterval(check, checkMs).unref()
   parts.add(() => clearInterval(timer))
   replica.onFinal(({ final: { batches } }) => {
-    if (replica.validator === undefined && batches.some(({ author }) => peerIdOf(author) === peerId))
-      watch.noteFinal(performance.now())
+    if (replica.validator !== undefined) return
+    const own = batches.filter(({ author }) => peerIdOf(author) === peerId)
+    watch.noteFinal(performance.now(), namespacesIn(own))
   })
 }
 
-/** The namespaces of the pending messages that this node had accepted by then. */
-function ownNamespacesUntil({ mempool }: ChainReplica, timeMs: number): Set<Namespace> {
-  const namespaces = new Set<Namespace>()
+/** The batches that this node had made by then, and that are still pending. */
+function* ownBatchesUntil({ mempool }: ChainReplica, timeMs: number): Generator<Batch> {
   for (const { batch, isPinned, receivedAt } of mempool.inOrder())
-    if (isPinned && receivedAt <= timeMs)
-      for (const message of batch.messages) if (!isTrailer(message)) namespaces.add(message.namespace)
+    if (isPinned && receivedAt <= timeMs) yield batch
+}
+
+function namespacesIn(batches: Iterable<Batch>): Set<Namespace> {
+  const namespaces = new Set<Namespace>()
+  for (const { messages } of batches)
+    for (const message of messages) if (!isTrailer(message)) namespaces.add(message.namespace)
   return namespaces
 }

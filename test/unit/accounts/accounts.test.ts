@@ -271,10 +271,26 @@ test('a follower stops accepting messages only in overdue namespaces, and if non
   }
   assert.deepEqual([at(0), at(59), at(60, false), at(61), at(120)], Array(5).fill([0, undefined]))
   assert.deepEqual(at(121), [1, 'no-validator'])
-  assert.deepEqual([codeOf('orders'), codeOf('orders', 'test')], [undefined, 'no-validator'])
-  watch.noteFinal(130_000)
+  assert.deepEqual([codeOf('orders'), codeOf('orders', 'test')], [undefined, 'pool-full'])
+  watch.noteFinal(130_000, ['test'])
   assert.deepEqual(at(189), [1, undefined], 'a load above its quota')
   assert.deepEqual(at(190), [1, 'no-validator'])
   watch.check(191_000, { isServed: true, namespacesPendingFor: () => new Set() })
   assert.deepEqual([watch.warnings(), codeOf('test')], [[], undefined])
+})
+
+test('a follower refuses a stuck namespace although its others become final, so that it cannot fill the pool', () => {
+  const watch = new WriteWatch()
+  const refusalOf = (...namespaces: string[]) => {
+    const messages = namespaces.map((namespace) => ({ namespace, data: new Uint8Array(), timestamp: 0 }))
+    const refusal = watch.refusalOf(messages)
+    return refusal && [refusal.code, refusal.index]
+  }
+  for (const nowMs of [0, 60_000]) {
+    watch.noteFinal(nowMs, ['orders'])
+    watch.check(nowMs, { isServed: true, namespacesPendingFor: () => new Set(['test', 'orders']) })
+  }
+  assert.deepEqual(refusalOf('test'), ['pool-full', 0])
+  assert.deepEqual(refusalOf('orders', 'test'), ['pool-full', 1])
+  assert.equal(refusalOf('orders', 'invoices'), undefined)
 })

@@ -143,6 +143,21 @@ test('a call does not overtake a paused one of its namespace, although the node 
   assert.deepEqual(node.requests, [[0], [2], [0, 1]])
 })
 
+test('only the namespace that a busy node names is paused, although another is larger', async () => {
+  const { node, client } = aNode({ busyTimeoutMs: 3_000 })
+  const refusal = (index) => Response.json({ type: 'urn:diseq:problem:pool-full', index }, { status: 503 })
+  node.throttled.add('stuck')
+  node.fault = () => {
+    node.fault = undefined
+    return refusal(1)
+  }
+  const [order, stuck] = [client.send(message(0, 'orders', 100)), client.send(message(1, 'stuck'))]
+  await order
+  assert.deepEqual(node.requests.slice(0, 2), [[0, 1], [0]])
+  node.fault = () => refusal(0)
+  await assert.rejects(stuck, { code: 'busy', problemCode: 'pool-full', index: undefined })
+})
+
 test('a call with two namespaces does not tie one to the other afterwards', async () => {
   const { node, client } = aNode()
   const both = client.send([message(0, 'busy'), message(1)], { isGroup: true })
