@@ -432,6 +432,15 @@ test('root keeps a position in a sticky directory, unless another user has taken
   assert.equal(existsSync(at('missing')), false)
 })
 
+test('root can take the lock of a position again, whatever its umask', { skip }, async (t) => {
+  const { ofRoot } = aHome(t)
+  chmodSync(ofRoot, 0o755)
+  const umask = process.umask(0o002)
+  t.after(() => process.umask(umask))
+  for (const run of ['first', 'next'])
+    await assert.doesNotReject(async () => (await StateFile.open(join(ofRoot, 'state'))).close(), run)
+})
+
 test('the kernel says whether the owner can write in a directory, so an ACL counts', { skip }, (t) => {
   const { ofRoot } = aHome(t)
   // As `setfacl -m u:900:rwx`, which sets the mode to 770 while the group is root's.

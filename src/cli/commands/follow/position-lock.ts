@@ -1,11 +1,11 @@
 // Restricts a position file to one reader. The lock is LevelDB's, on the file LOCK of an empty database beside it. The
 // system releases it when the process exits, so it never goes stale. python/diseq_verify.py takes the same lock.
-import { readdirSync, rmSync, statSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { Level } from 'level'
-import { claimDirectory } from '../../../home/owner.ts'
 import { requireRootsPath } from '../../../home/root-paths.ts'
 import { behindLinks } from '../../../storage/whole-file.ts'
+import { quietly } from '../../../util/quietly.ts'
 import { Failure } from '../../errors.ts'
 
 type Unlock = () => Promise<void>
@@ -16,7 +16,8 @@ export async function lockPosition(name: string): Promise<Unlock | undefined> {
   const path = behindLinks(name)
   if (statSync(dirname(path), { throwIfNoEntry: false })?.isDirectory() !== true) return undefined
   const directory = join(dirname(path), `.${basename(path)}.lock`)
-  claimDirectory(directory)
+  // Root creates it first, so that no other user can take the name in /tmp, and no umask opens it to others.
+  if (process.geteuid?.() === 0) quietly(() => mkdirSync(directory, 0o755))
   requireRootsPath(directory, { remedy: 'remove it' })
   for (const isRetry of [false, true]) {
     const lock = new Level(directory)
