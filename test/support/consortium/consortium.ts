@@ -18,7 +18,7 @@ import { Server } from './server.ts'
 export const launchPage = 'docs/run/launch.md'
 export const eventsPage = 'docs/run/consortium.md'
 export const founders = ['anna', 'ben', 'cleo', 'dan']
-export const preload = new URL('short-days.mjs', import.meta.url)
+export const preload = new URL('short-expiry.mjs', import.meta.url)
 export const lacksRestic = () => spawnSync('restic', ['version']).status !== 0 && 'restic is not installed'
 const followers = ['second', 'acme']
 const spares = ['spare1', 'spare2', 'spare3']
