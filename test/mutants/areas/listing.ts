@@ -8,6 +8,20 @@ export default [
     killedBy: 'hold one namespace each, so that none waits for another namespace',
   },
   {
+    name: 'stuck-namespace-fills-pool',
+    patch: {
+      file: 'node/accounts/write-watch.ts',
+      from: '!this.#finalAtMs.has(namespace)',
+      to: 'this.#finalAtMs.size === 0',
+    },
+    killedBy: 'a follower refuses a stuck namespace although its others become final',
+  },
+  {
+    name: 'follower-keeps-outsiders-batches',
+    patch: { file: 'network/network.ts', from: 'handler.onInheritedPermissioning?.()', to: 'handler' },
+    killedBy: "a follower that becomes permissioned drops an outsider's messages",
+  },
+  {
     name: 'no-trailer',
     patch: {
       file: 'replica/pool/own-batches.ts',
