@@ -78,7 +78,7 @@ for (const name of Object.keys(programs))
     const skip = process.geteuid?.() !== 0 && 'needs root'
     it('root refuses a cursor file where another user could plant a symlink', { skip }, async (t) => {
       const { folder, cursor, append } = aFolder(t)
-      chmodSync(folder, 0o1777)
+      chmodSync(folder, 0o777)
       assert.match((await append(name)).err, /a directory of root's/)
       chmodSync(folder, 0o755)
       chownSync(folder, 900, 900)
