@@ -124,14 +124,14 @@ export class OwnBatches {
   }
 
   /** Why a client's messages must wait for the backlog to shrink; undefined if they need not. Above the limit, namespaces
-   *  with few pending messages may still submit, up to twice the limit. A client with almost nothing pending may always submit, because a burst
-   *  that arrives before the limit is measured can exceed it many times over. */
+   *  with few pending messages may still submit, up to twice the limit. A client with almost nothing pending may submit
+   *  even beyond that, because a burst that arrives before the limit is measured can exceed it many times over. */
   backlogRefusal(items: readonly Pending[]): SubmitRefusal | undefined {
     const { pinnedBytes } = this.#options.mempool
     const { maxBytes } = this.#backlog
     const hasRoom =
       pinnedBytes <= maxBytes ||
-      this.shares.hasLittlePending(items) ||
+      this.shares.hasLittlePending(items, maxBytes) ||
       (pinnedBytes <= 2 * maxBytes && this.shares.haveRoomFor(items, maxBytes))
     return hasRoom ? undefined : poolFull(`backlog of ${pinnedBytes} bytes, limit ${Math.round(maxBytes)}`)
   }

@@ -17,11 +17,11 @@ const ownBatchPart = 1 / 8
 const backlogRatio = 4
 
 /** The clients' shares add up to this multiple of the backlog limit. It is above 1 so that a busy client can still
- *  submit to a quiet namespace. It is below 2, where the node refuses all clients' messages, so that a new client finds
- *  capacity. */
+ *  submit to a quiet namespace. It is below 2, where the node accepts only clients with little pending, so that a new
+ *  client finds capacity for a large request too. */
 const clientsPart = 3 / 2
 
-/** A backlog never refuses a client that would have at most this much pending. */
+/** A client with at most this much pending is not the cause of a backlog, unless there are many such clients. */
 const littleBytes = 64 * 1024
 
 type Namespace = string | undefined
@@ -94,16 +94,17 @@ export class WaitingShares {
     }
   }
 
-  /** Whether the client would still have almost nothing pending with these messages. */
-  hasLittlePending(items: readonly Pending[]): boolean {
+  /** Whether the client is below its fair share, and would still have almost nothing pending with these messages. */
+  hasLittlePending(items: readonly Pending[], maxBytes: number): boolean {
     const client = items[0]?.client
-    return client !== undefined && this.#clients.get(client) + sizeOfAll(items) <= littleBytes
+    if (client === undefined || this.#hasUsedShare(client, maxBytes)) return false
+    return this.#clients.get(client) + sizeOfAll(items) <= littleBytes
   }
 
   /** Whether the client and every namespace of the messages are below their fair shares. */
   haveRoomFor(items: readonly Pending[], maxBytes: number): boolean {
     const client = items[0]?.client
-    if (client !== undefined && !this.#clients.isBelowShare(client, clientsPart * maxBytes)) return false
+    if (client !== undefined && this.#hasUsedShare(client, maxBytes)) return false
     const namespaces = new Set(items.map(({ message }) => message.namespace))
     return [...namespaces].every((namespace) => this.#namespaces.isBelowShare(namespace, maxBytes))
   }
@@ -120,6 +121,10 @@ export class WaitingShares {
       return Math.floor(Math.log(bytes + this.#namespaces.get(namespace)) / Math.log(backlogRatio))
     }
     return [...Map.groupBy(items, listOf).values()]
+  }
+
+  #hasUsedShare(client: string, maxBytes: number): boolean {
+    return !this.#clients.isBelowShare(client, clientsPart * maxBytes)
   }
 }
 

@@ -172,4 +172,13 @@ export default [
     },
     killedBy: 'a signed message is refused if readers would ignore its signature',
   },
+  {
+    name: 'small-clients-exceed-the-backlog',
+    patch: {
+      file: 'replica/pool/waiting-shares.ts',
+      from: 'client === undefined || this.#hasUsedShare(client, maxBytes)',
+      to: 'client === undefined',
+    },
+    killedBy: 'many clients with little pending each keep to their shares',
+  },
 ] satisfies readonly Mutant[]

@@ -97,20 +97,34 @@ test('while the backlog is too long, clients are asked to retry; known messages 
   assert.equal((await submit()).kind, 'accepted')
 })
 
-test('a client with almost nothing pending is accepted, however far a burst has overshot the limit', async () => {
+/** A node whose backlog is 30 times its limit of 1 MiB. Returns a function that submits a message for a client. */
+async function anOverloadedNode() {
   const { submissions, own, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
   Object.defineProperty(mempool, 'pinnedBytes', { value: 30 * 1024 * 1024 })
   let [nowMs, timestamp] = [0, 0]
   clock.elapsedMs = () => nowMs
   for (; nowMs <= 1_000; nowMs += 100) own.onFinal()
-  const submit = async (client, bytes) =>
+  return async (client, bytes) =>
     (await submissions.submit([{ data: Buffer.alloc(bytes), timestamp: ++timestamp }], 'client', { client }))
       .kind
+}
+
+test('a client with almost nothing pending is accepted, however far a burst has overshot the limit', async () => {
+  const submit = await anOverloadedNode()
   assert.equal(await submit('bulk', 70_000), 'refused')
   assert.equal(await submit('shop', 40_000), 'accepted')
   assert.equal(await submit('shop', 40_000), 'refused')
   assert.equal(await submit('shop', 100), 'accepted')
   assert.equal(await submit('other shop', 40_000), 'accepted')
+})
+
+test('many clients with little pending each keep to their shares of the backlog', async () => {
+  const submit = await anOverloadedNode()
+  const clients = Array.from({ length: 100 }, (_, at) => `device ${at}`)
+  const round = async () => new Set(await Promise.all(clients.map((client) => submit(client, 16_000))))
+  assert.deepEqual(await round(), new Set(['accepted']))
+  assert.deepEqual(await round(), new Set(['refused']))
+  assert.equal(await submit('new device', 16_000), 'accepted')
 })
 
 test('messages that reached the chain in another node’s batch count as taken', async () => {
