@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { all, load, measure, startMs } from './pace.ts'
 
 const fastDisks = { hardware: { syncMs: 0.5 } }
+const nearby = { kind: 'uniform', minMs: 0.2, maxMs: 0.6 }
 
 test('a busy chain makes a block every 30 ms, with one batch per validator', async () => {
   const run = await measure(all(null), load(500, 1), fastDisks)
@@ -11,6 +12,13 @@ test('a busy chain makes a block every 30 ms, with one batch per validator', asy
   assert.ok(run.batchesPerBlock <= 3, `${run.batchesPerBlock} batches of three validators`)
   assert.ok(run.maxMs < run.everyMs + 25, `at most ${run.maxMs} ms`)
   assert.deepEqual([run.failedViews, run.requests], [0, []])
+})
+
+test('a validator that all clients use sets the pace, and is in almost every block', async () => {
+  const submissions = load(400, 1).map((each) => ({ ...each, node: 0 }))
+  const { everyMs, missed } = await measure(all(null), submissions, { ...fastDisks, distance: nearby })
+  assert.ok(everyMs > 22 && everyMs < 40, `a block every ${everyMs} ms`)
+  assert.ok((missed[0] ?? 1) < 0.15, `missed ${missed}`)
 })
 
 test('an explicit interval of 0 makes no rest', async () => {
@@ -32,7 +40,7 @@ for (const validators of [1, 4])
         node: 0,
         messages: Array.from({ length }, (_, index) => ({ timestamp: at, data: Uint8Array.of(index) })),
       }))
-      const script = { ...fastDisks, distance: { kind: 'uniform', minMs: 0.2, maxMs: 0.6 } }
+      const script = { ...fastDisks, distance: nearby }
       const { maxMs } = await measure(Array(validators).fill(null), submissions, script)
       assert.ok(maxMs < 15, `${maxMs} ms`)
     })

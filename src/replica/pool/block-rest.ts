@@ -52,11 +52,13 @@ interface Rest {
    *  `cut-short` if other validators start the next height while it is still `holding`. */
   phase: 'unsized' | 'holding' | 'ending' | 'over' | 'cut-short'
   hasVoted: boolean
+  /** Whether validators without logged messages have ended this rest, so that any batch starts the next height. */
+  areOthersReady: boolean
 }
 
 export class BlockRest {
   readonly #options: BlockRestOptions
-  #rest: Rest = { height: 0, startMs: 0, isBehindOthers: false, phase: 'over', hasVoted: false }
+  #rest: Rest = { ...newRest(0, 0, false), phase: 'over' }
   #cancel: (() => void) | undefined
   /** Blocks without this validator's commitment, beyond the tolerated share. */
   #excess = 0
@@ -91,14 +93,11 @@ export class BlockRest {
       output.kind === 'arm-timer' && 'view' in output.timer ? output.timer.height : header?.height
     const joined = output.kind === 'make-commitment' && output.evenIfEmpty ? output.height : decided
     if (joined !== undefined && joined > this.#rest.height && this.isResting) {
-      this.#end(this.#rest.phase === 'holding' ? 'cut-short' : 'over')
+      this.#joinOthers()
       onChange()
     }
-    if (decided !== undefined && decided > this.#rest.height) {
-      const isBehindOthers = this.#rest.phase === 'cut-short'
-      const startMs = clock.elapsedMs()
-      this.#rest = { height: decided, startMs, isBehindOthers, phase: 'unsized', hasVoted: false }
-    }
+    if (decided !== undefined && decided > this.#rest.height)
+      this.#rest = newRest(decided, clock.elapsedMs(), this.#rest.phase === 'cut-short')
     if (decided === this.#rest.height && this.#rest.phase === 'unsized') {
       const lengthMs = intervalMs ?? (header && defaultRestMs(header.messageCount))
       if (lengthMs !== undefined) this.#start(lengthMs)
@@ -107,8 +106,10 @@ export class BlockRest {
   }
 
   /** Call when the pool may have grown, and after a rest has started. */
-  endIfPoolIsFull(): void {
-    if (this.isResting && this.#isPoolFull()) this.stop()
+  onPoolChange(): void {
+    if (!this.isResting) return
+    if (this.#isPoolFull()) this.stop()
+    else if (this.#rest.areOthersReady && this.#options.mempool.held().size > 0) this.#joinOthers()
   }
 
   /** Call when a block is final and the pool has been updated. */
@@ -117,12 +118,17 @@ export class BlockRest {
     if (block.header.height !== this.#rest.height) return
     this.#countMiss(block)
     // A program that sends a list and awaits its finality fills each block alone. A rest would only slow it down.
-    const isIdle = batchCount === 1 && mempool.held().size === 0 && mempool.logged.count === 0
-    if (intervalMs === undefined && isIdle && this.isResting) this.stop()
+    this.#rest.areOthersReady = intervalMs === undefined && batchCount === 1 && mempool.held().size === 0
+    // If all clients use one validator, that one sets the pace by holding its batch.
+    if (this.#rest.areOthersReady && mempool.logged.count === 0 && this.isResting) this.stop()
   }
 
   stop(): void {
     this.#end('over')
+  }
+
+  #joinOthers(): void {
+    this.#end(this.#rest.phase === 'holding' ? 'cut-short' : 'over')
   }
 
   #end(phase: 'over' | 'cut-short'): void {
@@ -145,11 +151,11 @@ export class BlockRest {
     }
     rest.phase = 'holding'
     runAt(endMs - leadMs, () => {
+      rest.phase = 'ending'
       // If the vote is still to come, the batch leaves with it.
       if (rest.hasVoted || this.delaysHeight) onBatchDue()
-      // The batch may have filled the pool, which ends the rest.
-      if (rest.phase === 'over') return
-      rest.phase = 'ending'
+      // The batch may have ended the rest.
+      if (!this.isResting) return
       runAt(endMs, () => {
         this.stop()
         onChange()
@@ -181,6 +187,10 @@ export class BlockRest {
     for (const { batch } of mempool.inOrder()) bytes += weightOf(batch, limits)
     return 2 * bytes >= limits.maxBlockBytes
   }
+}
+
+function newRest(height: Height, startMs: number, isBehindOthers: boolean): Rest {
+  return { height, startMs, isBehindOthers, phase: 'unsized', hasVoted: false, areOthersReady: false }
 }
 
 function defaultRestMs(messageCount: number): number {

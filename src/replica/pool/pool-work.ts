@@ -7,7 +7,7 @@ import type { BlockRest } from './block-rest.ts'
 interface PoolWorkOptions {
   readonly mempool: Pick<Mempool, 'held'>
   readonly inputs: Inputs
-  readonly rest?: Pick<BlockRest, 'isResting' | 'endIfPoolIsFull'> | undefined
+  readonly rest?: Pick<BlockRest, 'isResting' | 'onPoolChange'> | undefined
 }
 
 export class PoolWork {
@@ -21,7 +21,7 @@ export class PoolWork {
   /** Call when the pool or the rest may have changed. */
   notify(): void {
     const { mempool, inputs, rest } = this.#options
-    rest?.endIfPoolIsFull()
+    rest?.onPoolChange()
     const hasWork = mempool.held().size > 0 && rest?.isResting !== true
     if (hasWork === this.#hasWork) return
     this.#hasWork = hasWork

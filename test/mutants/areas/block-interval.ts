@@ -67,6 +67,15 @@ export default [
     killedBy: 'the default pace does not slow a lone loop',
   },
   {
+    name: 'entry-validator-rests-alone',
+    patch: {
+      file: 'replica/pool/block-rest.ts',
+      from: 'mempool.held().size > 0',
+      to: 'mempool.held().size < 0',
+    },
+    killedBy: 'a validator that all clients use sets the pace',
+  },
+  {
     name: 'second-batch-per-block',
     patch: { file: 'replica/pool/batch-timer.ts', from: 'publishesWithVote() ? capMs : 0', to: '0' },
     killedBy: 'a busy chain makes a block every 30 ms, with one batch per validator',
