@@ -38,7 +38,7 @@ test('a message that a sole validator logs during a rest is in the next block', 
 
 for (const [intervalMs, delayMs] of [
   [50, 1],
-  [300, 40],
+  [60, 8],
 ])
   test(`a batch is in the block that it has waited for: ${intervalMs} ms, ${delayMs} ms apart`, async () => {
     const script = {
