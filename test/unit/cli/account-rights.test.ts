@@ -129,9 +129,12 @@ test('an edit grants no right that it does not name, and prints the rights that 
   assert.match(await run('set acme --bytes-per-day 5kB'), /write 5,000 bytes\/day to acme\/\*\./)
   assert.match(
     await run('set acme --bytes-per-day 1GB'),
-    /sustains 3\.3 single messages\/s of 200 bytes, or 23 in long lists\./,
+    /sustains 3\.3 single messages\/s of 200 bytes, or up to 23 if they share blocks/,
   )
-  assert.match(await run('set acme --bytes-per-day 100kB'), /sustains 28 single messages\/day .* or 200 in/)
+  assert.match(
+    await run('set acme --bytes-per-day 100kB'),
+    /sustains 28 single messages\/day .* or up to 200 if/,
+  )
   assert.doesNotMatch(await run('set acme --bytes-per-day unlimited'), /sustains/)
   assert.match(await run('set anonymousPeers --bytes-per-day 1kB'), /It may write 1,000 bytes\/day/)
 })

@@ -47,7 +47,7 @@ function sustainedText(bytesPerDay: number): string {
   const [unit, perDay] = alone < secondsPerDay ? ['day', 1] : ['s', secondsPerDay]
   const text = (count: number) =>
     (count / perDay).toLocaleString('en', { maximumSignificantDigits: 2, roundingMode: 'floor' })
-  return `With up to four validators, that sustains ${text(alone)} single messages/${unit} of ${exampleBytes} bytes, or ${text(inLists)} in long lists.`
+  return `With up to four validators, that sustains ${text(alone)} single messages/${unit} of ${exampleBytes} bytes, or up to ${text(inLists)} if they share blocks, as in long lists.`
 }
 
 /** Quotes a name that would look like several. */
