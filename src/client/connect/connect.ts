@@ -1,20 +1,20 @@
 // Implements a connection on `Client`, `VerifiedClient` and `consume`.
 import { parseNode } from '../core/credentials.ts'
 import { requireDuration, timerMaxMs } from '../core/durations.ts'
-import { cancelled, deadlinePassed } from '../core/errors.ts'
+import { cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
 import { type OptionNames, only, requireKnownOptions } from '../core/option-names.ts'
 import { clientOptionNames, writtenHeightKey } from '../core/options.ts'
 import { retryDuringRestart, withSignal } from '../core/retries.ts'
 import { childOf, unlessAborted } from '../core/signals.ts'
-import { abandonSends, Client, type SendOptions } from '../client.ts'
+import { abandonSends, Client, flushAfter, type SendOptions } from '../client.ts'
 import { Shortfall, untilCaughtUp } from '../reading/latest.ts'
 import { contextOf } from '../reading/read-client.ts'
 import { ClientError } from '../core/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
-import type { OutgoingMessage } from '../json/replies.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { VerifiedClient } from '../verified.ts'
-import { checkMessage, mapMessages } from '../json/outgoing.ts'
+import { checkMessage, copyOf, mapMessages } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
 import { consume, type FollowerOptions } from '../consumer/index.ts'
 import { type Trust, trustGenesis } from '../../proofs/index.ts'
@@ -41,9 +41,9 @@ import {
   sendersIn,
   settingsOf,
 } from './settings.ts'
-import { hasTurnKey, takeTurn } from './turns.ts'
+import { type ForSubmit, forSubmitKey, namespaceOf, type Turn, turnsOf } from './turns.ts'
 
-type SignOptions = CallLimits & { readonly sender?: MessageSender | undefined; readonly [hasTurnKey]?: true }
+type SignOptions = CallLimits & ForSubmit & { readonly sender?: MessageSender | undefined }
 
 const limitNames: OptionNames<CallLimits> = { signal: true, timeoutMs: true }
 
@@ -60,8 +60,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   readonly #settings: Settings
   /** Aborts when `close` is called. */
   readonly #closing = new AbortController()
+  /** Aborts during `close`, once no turn is open. */
+  readonly #drained = new AbortController()
   /** Aborts when `close` gives up on the sends that were running. */
   readonly #abandoning = new AbortController()
+  readonly #turns = turnsOf(this)
   /** For errors that concern no node in particular. */
   readonly #node: string
   readonly #sealed: SealedMessages
@@ -89,30 +92,61 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
 
   async send(
     given: MessageInput | readonly MessageInput[],
-    options: SubmitOptions = {},
+    { [forSubmitKey]: isForSubmit, ...options }: SubmitOptions & ForSubmit = {},
   ): Promise<Sent | Sent[]> {
     const isList = Array.isArray(given)
     const messages = mapMessages(isList ? given : [given], outgoingOf)
     for (const message of messages) this.#sealed.note(message)
     const startMs = performance.now()
-    const states = await this.#run(this.#sendsEnd, options.signal, (signal) =>
-      this.client.send(messages, sendOptionsOf(options, signal)),
+    const turns = this.#turns
+    // `close` lets a running `submit` finish, and also a task that was signing.
+    const end = this.#endOf(
+      turns.isClosing && (isForSubmit === true || messages.every((each) => turns.hasSigned(each))),
     )
+    const states = await (!isForSubmit && turns.mustWait(messages) && !end.aborted && !options.signal?.aborted
+      ? this.#sendInTurn(messages, options, end)
+      : this.#run(end, options.signal, (signal) =>
+          this.client.send(messages, sendOptionsOf(options, signal)),
+        ))
     const sent = states.map(sentOf)
     if (options.wait) await this.#requirePlaced(sent, options, startMs)
     return isList ? sent : (sent[0] as Sent)
   }
 
-  sendMany(
+  #sendInTurn(
+    given: readonly OutgoingMessage[],
+    { timeoutMs, ...options }: SubmitOptions,
+    end: AbortSignal,
+  ): Promise<readonly MessageState[]> {
+    // The caller may reuse its objects and buffers meanwhile.
+    const messages = given.map((each) =>
+      Object.assign(copyOf(each), each.data instanceof Uint8Array && { data: new Uint8Array(each.data) }),
+    )
+    return this.#within(end, { signal: options.signal, timeoutMs }, async (signal) => {
+      const own = sendOptionsOf(options, signal)
+      const turn = this.#turns.forSend(given, messages)
+      // If the signal has aborted, `Client.send` throws the error, because it knows whether the call is a retry.
+      await unlessAborted(turn.ready, signal).catch(() => undefined)
+      const sending = this.client.send(messages, own)
+      turn.end()
+      return sending
+    })
+  }
+
+  async sendMany(
     messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
     options: SubmitOptions = {},
   ): Promise<Sent[]> {
-    return this.#run(this.#sendsEnd, options.signal, async (signal) => {
+    const earlier = this.#turns.snapshot()
+    // Any iterable but an array may never end, so later calls cannot wait for it, and `close` cuts it off.
+    const turn = Array.isArray(messages) ? this.#turns.forSend(messages) : undefined
+    const sending = this.#run(this.#endOf(false), options.signal, async (signal) => {
       if (options.isGroup ?? Reflect.get(options, 'group'))
         throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
-      const arrays = arraysOf(messages, (message) => this.#sealed.note(message))
-      const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true, [stopKey]: this.#closing.signal }
+      const arrays = this.#arraysOf(messages, { earlier, turn }, { signal, timeoutMs: options.timeoutMs })
+      const stop = turn ? {} : { [stopKey]: this.#closing.signal }
+      const own = { ...sendOptionsOf(options, signal), [oneCallKey]: true, ...stop }
       try {
         for await (const states of this.client.sendMany(arrays, own)) {
           const results = states.map(sentOf)
@@ -127,26 +161,46 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
       }
       return sent
     })
+    return sending.finally(turn?.end)
+  }
+
+  /** Yields each message as an array, after the `earlier` turns of its namespace. Ends `turn` when all are queued. */
+  async *#arraysOf(
+    messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+    { earlier, turn }: { earlier: Map<string | undefined, Turn['ready']>; turn: Turn | undefined },
+    limits: CallLimits,
+  ): AsyncGenerator<OutgoingMessage[]> {
+    for await (const message of messages) {
+      const array = mapMessages([message], outgoingOf)
+      const ready = earlier.get(namespaceOf(message))
+      // The message may be the retry of a failed call.
+      const errorOf = (signal: AbortSignal) =>
+        withOutcome(cancelled(this.#node, signal), { mayBecomeFinal: true })
+      if (ready)
+        await this.#within(this.#abandoning.signal, limits, (own) => unlessAborted(ready, own, errorOf))
+      earlier.delete(namespaceOf(message))
+      this.#sealed.note(array[0] as OutgoingMessage)
+      yield array
+    }
+    turn?.end()
   }
 
   async sign(
     message: MessageInput,
-    { sender = this.sender, [hasTurnKey]: hasTurn, ...limits }: SignOptions = {},
+    { sender = this.sender, [forSubmitKey]: isForSubmit = false, ...limits }: SignOptions = {},
   ): Promise<SignedMessage> {
     if (sender === undefined) throw new TypeError('sign needs a key: pass keyFile or sender to connect')
     const outgoing = outgoingOf(message)
     checkMessage(outgoing, limits)
-    const turn = hasTurn ? undefined : takeTurn(this, outgoing.namespace ?? undefined)
-    try {
-      return await this.#verify('sign', limits, (verified, signal) => {
-        const signing = Promise.all([verified.sign(outgoing, sender, { signal }), turn?.ready])
+    requireKnownOptions('sign', limits, limitNames)
+    const verified = this.#verifiedFor('sign')
+    const sign = (ready?: Turn['ready']) =>
+      this.#within(this.#endOf(isForSubmit), limits, async (signal) => {
+        const signing = Promise.all([verified.sign(outgoing, sender, { signal }), ready])
         // A key in a vault knows no signal, and must not hold up later calls beyond this one's limits.
-        const inTurn = signing.then(([signed]) => signed)
-        return unlessAborted(inTurn, signal, () => cancelled(this.#node, signal))
+        return (await unlessAborted(signing, signal, () => cancelled(this.#node, signal)))[0]
       })
-    } finally {
-      turn?.end()
-    }
+    return isForSubmit ? sign() : this.#turns.signing(outgoing, sign)
   }
 
   async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
@@ -193,11 +247,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return guarded(this.#consume(options))
   }
 
-  async *#consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+  async *#consume(options: ConsumerOptions & ForSubmit): AsyncGenerator<ConsumedItem, void> {
     requireAtMostOne(options, ['sendersFile', 'senders'])
-    const { sendersFile, ...range } = options
+    const { sendersFile, [forSubmitKey]: isForSubmit, ...range } = options
     const senders = sendersFile === undefined ? range.senders : sendersIn(sendersFile)
-    const closing = this.#closing.signal
+    const closing = (isForSubmit ? this.#drained : this.#closing).signal
     if (closing.aborted) throw cancelled(this.#node, closing)
     const call = childOf(closing, range.signal)
     try {
@@ -221,12 +275,16 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   async close(limits: CallLimits = {}): Promise<void> {
     requireKnownOptions('close', limits, limitNames)
     this.#closing.abort(new Error('the connection was closed'))
+    const drain = () => this.#drained.abort(this.#closing.signal.reason)
+    const ended = this.#turns.close()?.then(drain)
+    if (ended === undefined) drain()
     try {
-      await this.client.flush(limits)
+      await flushAfter(this.client, ended && { ended, unqueued: () => this.#turns.waiting }, limits)
     } catch (error) {
       this.#abandoning.abort(this.#closing.signal.reason)
       throw error
     } finally {
+      drain()
       abandonSends(this.client)
     }
   }
@@ -235,9 +293,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return this.close()
   }
 
-  /** The signal that ends a send which starts now. */
-  get #sendsEnd(): AbortSignal {
-    return (this.#closing.signal.aborted ? this.#closing : this.#abandoning).signal
+  /** The signal that ends a `send` or `sign` which starts now.
+   *  @param continuesEarlier whether it continues a call that may have started before `close`. */
+  #endOf(continuesEarlier: boolean): AbortSignal {
+    const { signal } = continuesEarlier ? this.#drained : this.#closing
+    return signal.aborted ? signal : this.#abandoning.signal
   }
 
   #optionsFor(user: string): FollowerOptions {
@@ -351,17 +411,6 @@ function afterSent(
     ids: [...sent.map(({ id }) => id), ...ids],
     mayBecomeFinal,
   })
-}
-
-async function* arraysOf(
-  messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
-  onTaken: (message: OutgoingMessage) => void,
-): AsyncGenerator<OutgoingMessage[]> {
-  for await (const message of messages) {
-    const array = mapMessages([message], outgoingOf)
-    onTaken(array[0] as OutgoingMessage)
-    yield array
-  }
 }
 
 /** @throws TypeError */

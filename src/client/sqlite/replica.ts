@@ -4,6 +4,7 @@ import { ClientError } from '../core/errors.ts'
 import { guarded } from '../core/iteration.ts'
 import { onAbort, sleep } from '../core/signals.ts'
 import type { CallLimits, Connection, Entry } from '../connect/index.ts'
+import { forSubmitKey } from '../connect/turns.ts'
 import type { Cursor, ProgressItem } from '../consumer/index.ts'
 import { Calls, defaultTimeoutMs, refuseOthers } from './calls.ts'
 import { type Comparison, compare, type Digest, type DigestSource } from './compare.ts'
@@ -36,6 +37,8 @@ interface Settings {
   readonly to: number
 }
 
+/** A running `submit` needs the replica, even while its connection closes. */
+const forSubmit = { [forSubmitKey]: true }
 /** About 5 s. */
 const quietAttempts = 100
 /** After a page that took longer, its report and those of prefetched pages are too old to give the lag. */
@@ -221,6 +224,7 @@ export class Replica<Result = Outcome> {
       ...(to !== Infinity && { to }),
       cursor,
       signal,
+      ...forSubmit,
       onContact: (hasNode) => {
         this.#hasNode = hasNode
         this.#calls.wake()
@@ -255,7 +259,12 @@ export class Replica<Result = Outcome> {
 
   /** The latest block that any node can prove. Waits while all are down. */
   async #latestHeight(namespaces: readonly string[]): Promise<number> {
-    for await (const item of this.#diseq.consume({ namespaces, from: 'latest', signal: this.#end.signal }))
+    for await (const item of this.#diseq.consume({
+      namespaces,
+      from: 'latest',
+      signal: this.#end.signal,
+      ...forSubmit,
+    }))
       return item.height
     return 0
   }

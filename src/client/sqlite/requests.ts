@@ -4,7 +4,7 @@ import { unescapePatterns } from '../core/names.ts'
 import { encodeKeyedContent, isReserved } from '../../codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import type { CallLimits, Connection, MessageInput } from '../connect/index.ts'
-import { hasTurnKey, type Turn, takeTurn } from '../connect/turns.ts'
+import { type ForSubmit, forSubmitKey, type Turn, turnsOf } from '../connect/turns.ts'
 import { ClientError } from '../core/errors.ts'
 import { sleep, unlessAborted } from '../core/signals.ts'
 import { checkMessage, copyOf, withBytes } from '../json/outgoing.ts'
@@ -56,6 +56,8 @@ interface Request {
   readonly namespace: string
   readonly data: Uint8Array
   readonly expiresAt?: number
+  /** Options for its calls of the connection. */
+  readonly shared: ForSubmit
 }
 
 /** Returns the outcome as canonical JSON once the replica has it. */
@@ -79,8 +81,10 @@ export class Requests {
   /** Resolves to the outcome as canonical JSON. */
   async submit(given: ReplicaRequest, options: RequestOptions): Promise<string> {
     const { key, timeoutMs = defaultTimeoutMs, ...limits } = options ?? {}
-    const request = { ...this.#checked(given, key), key }
-    const turn = takeTurn(this.#diseq, request.namespace)
+    const turns = turnsOf(this.#diseq)
+    const request = { ...this.#checked(given, key), key, shared: { [forSubmitKey]: !turns.isClosing } }
+    // The second lasts until the outcome, so that `close` leaves the replica running until then.
+    const [turn, whole] = [turns.forSend([request]), turns.forSend([])]
     try {
       return await this.#host.calls.run(
         `${nameOf(request)} has no outcome`,
@@ -98,6 +102,7 @@ export class Requests {
       throw error
     } finally {
       turn.end()
+      whole.end()
     }
   }
 
@@ -154,12 +159,12 @@ export class Requests {
       if (known !== null) return known
       await this.#requireNear(call, expiresAt)
       const [nonce = 0] = crypto.getRandomValues(new Uint32Array(1))
-      const limits = { signal: call.signal, timeoutMs: call.leftMs(), [hasTurnKey]: true }
+      const limits = { signal: call.signal, timeoutMs: call.leftMs(), ...request.shared }
       const signed = await this.#diseq.sign({ ...message, timestamp: nonce || 1 }, limits)
       // `until` throws the reason for which the call has ended.
       if (turn.ready)
         await unlessAborted(turn.ready, deadlineOf(call)).catch(() => call.until(() => undefined))
-      const sending = this.#send(call, signed, find)
+      const sending = this.#send(call, signed, find, request)
       turn.end()
       await sending
       const outcome = await this.#outcomeBy(call, signed.expiresAt, find)
@@ -188,7 +193,12 @@ export class Requests {
     })
     if (!isFarFrom(height)) return
     // Even at a lag of 0, the caller may know of blocks that are still on their way to the replica.
-    const range = { namespaces: this.#host.namespaces, cursor, signal: deadlineOf(call) }
+    const range = {
+      namespaces: this.#host.namespaces,
+      cursor,
+      signal: deadlineOf(call),
+      [forSubmitKey]: true,
+    }
     try {
       for await (const item of this.#diseq.consume({ ...range, to: 'latest' })) height = item.height
     } finally {
@@ -206,9 +216,11 @@ export class Requests {
     { signal, leftMs, until }: Call,
     message: MessageInput,
     find: Find,
+    { shared }: Request,
   ): Promise<number | undefined> {
     try {
-      return (await this.#diseq.send(message, { wait: 'final', signal, timeoutMs: leftMs() })).height
+      return (await this.#diseq.send(message, { wait: 'final', signal, timeoutMs: leftMs(), ...shared }))
+        .height
     } catch (error) {
       if (isHearsay(error) || (await until(() => find() !== undefined))) return undefined
       throw error
@@ -252,7 +264,7 @@ export class Requests {
     const { expiresAt } = earlier.message
     const { height } = positionIn(this.#sql)
     if (earlier.isUnsendable(this.#sql)) throw pruned(request)
-    const final = height < expiresAt ? await this.#send(call, earlier.message, find) : undefined
+    const final = height < expiresAt ? await this.#send(call, earlier.message, find, request) : undefined
     const outcome = await this.#outcomeBy(call, final ?? expiresAt, find)
     if (outcome !== null) return outcome
     if (final !== undefined || earlier.mayBePruned(this.#sql)) throw pruned(request)

@@ -17,7 +17,8 @@ import { timerMaxMs } from '../core/durations.ts'
 import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
 import type { CallContext, ClientOptions } from '../core/options.ts'
 import { firstPollMs } from '../core/retries.ts'
-import { childOf, keepAlive, onAbort, sleep } from '../core/signals.ts'
+import { childOf, keepAlive, onAbort, sleep, unlessAborted } from '../core/signals.ts'
+import { idOf } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
 import { Anchor } from './anchor.ts'
@@ -38,6 +39,13 @@ interface Wait extends Pick<Caller, 'goal' | 'at'> {
   readonly call?: CallOptions
 }
 
+/** Running calls that have yet to queue their messages. */
+export interface EarlierCalls {
+  readonly ended: Promise<void>
+  /** Those of their messages that are known so far. */
+  readonly unqueued: () => readonly OutgoingMessage[]
+}
+
 /** How often the sender looks after its links while the queue has entries. */
 const tickMs = 200
 
@@ -48,6 +56,8 @@ export class Sender implements Sending {
   readonly isSpread: boolean
   readonly #failures: Failures
   readonly #lanes: readonly Lane[]
+  /** The running flushes that also wait for new entries. */
+  readonly #flushes = new Set<(entry: Entry) => void>()
   #callerCount = 0
   #waitingSinceMs = 0
   /** When the queue last had entries. */
@@ -101,12 +111,14 @@ export class Sender implements Sending {
       throw error
     }
     if (sequence !== undefined) sequence.latest = entry
-    return this.#wait(entry, {
+    const sent = this.#wait(entry, {
       goal: call.isFinalAwaited ? 'finality' : 'acknowledgement',
       signal,
       timeoutMs,
       call,
     })
+    for (const include of this.#flushes) include(entry)
+    return sent
   }
 
   /** Waits for a message that a node may have from this client. Undefined if it is not in the queue, or is withdrawn. */
@@ -121,11 +133,14 @@ export class Sender implements Sending {
   }
 
   /** See `Client.flush`. */
-  async flush({ signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>): Promise<void> {
+  async flush(
+    { signal, timeoutMs = Infinity }: Pick<Wait, 'signal' | 'timeoutMs'>,
+    earlier?: EarlierCalls,
+  ): Promise<void> {
     const { context, queue } = this
     // The entry of a failed call is in the queue only while a node may have it.
     const entries = queue.entries.filter(({ blocksFlush, hasFailed }) => blocksFlush || !hasFailed)
-    if (entries.length === 0 && queue.expired.size === 0) return
+    if (entries.length === 0 && queue.expired.size === 0 && !earlier) return
     // Another flush may end first, and clear these.
     const expiredBefore = [...queue.expired.keys()]
     const [call, startMs] = [childOf(signal), context.now()]
@@ -134,26 +149,40 @@ export class Sender implements Sending {
     const isOver = (nowMs: number) =>
       nowMs - startMs >= timeoutMs || nowMs - Math.max(startMs, queue.progressAtMs) > idleMaxMs
     const timer = setInterval(() => isOver(context.now()) && call.abort(deadlinePassed), tickMs)
-    const results = await Promise.allSettled(
-      entries.map((entry) => this.#wait(entry, { goal: 'flush', signal: call.signal })),
-    )
+    const waitFor = (entry: Entry) =>
+      this.#wait(entry, { goal: 'flush', signal: call.signal }).then(
+        () => undefined,
+        (error: ClientError) => error,
+      )
+    const waits = entries.map(waitFor)
+    let unqueued: MessageId[] = []
+    let lateness: ClientError | undefined
+    if (earlier) {
+      const include = (entry: Entry) => {
+        entries.push(entry)
+        waits.push(waitFor(entry))
+      }
+      this.#flushes.add(include)
+      await unlessAborted(earlier.ended, call.signal).catch(() => {
+        unqueued = earlier.unqueued().flatMap((message) => idOf(message) ?? [])
+        lateness = cancelled(this.#node, call.signal)
+      })
+      this.#flushes.delete(include)
+    }
+    const errors = await Promise.all(waits)
     clearInterval(timer)
     call.abort()
-    const failed = entries.flatMap((entry, at) => entry.idsNotFinal(results[at]?.status === 'fulfilled'))
-    const ids = [...new Set([...expiredBefore, ...queue.expired.keys(), ...failed])]
+    const failed = entries.flatMap((entry, at) => entry.idsNotFinal(errors[at] === undefined))
+    const ids = [...new Set([...expiredBefore, ...queue.expired.keys(), ...failed, ...unqueued])]
     queue.expired.clear()
-    if (ids.length === 0) return
-    const cause = results.find((result) => result.status === 'rejected')?.reason
+    const cause = errors.find((error) => error !== undefined) ?? lateness
+    if (ids.length === 0 && lateness === undefined) return
     const { code, node, message } = cause ?? outcomeUnknown(expiryAt(this.#node, undefined), ids)
-    throw new ClientError(
-      code,
-      `${ids.length} of the messages that were sent are not known to be final: ${message}`,
-      {
-        node,
-        ids,
-        cause,
-      },
-    )
+    const what =
+      ids.length === 0
+        ? 'a running sign, submit or sendMany has not finished'
+        : `${ids.length} of the messages that were sent are not known to be final`
+    throw new ClientError(code, `${what}: ${message}`, { node, ids, cause })
   }
 
   /** Stops working for the entries that nobody waits for. */

@@ -128,8 +128,13 @@ export default [
   },
   {
     name: 'sign-ignores-its-turn',
-    patch: { file: 'client/connect/connect.ts', from: 'turn?.ready', to: 'undefined' },
+    patch: { file: 'client/connect/connect.ts', from: '{ signal }), ready])', to: '{ signal })])' },
     killedBy: 'tasks that sign and then send keep their order',
+  },
+  {
+    name: 'send-overtakes-earlier-calls',
+    patch: { file: 'client/connect/turns.ts', from: 'this.#lines.size === 0', to: 'true' },
+    killedBy: 'a send follows the calls that were started before it',
   },
   {
     name: 'timestamp-excuses-repeat',

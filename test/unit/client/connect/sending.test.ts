@@ -2,9 +2,11 @@
 // the rules that all clients share.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { connect, messageToText, senderOfSeed } from '../../../../src/index.ts'
+import { connect, messageToText, replicate, senderOfSeed } from '../../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../../support/chain-node.ts'
 import { provenChain } from '../../../support/proven-chain.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -238,6 +240,98 @@ test('tasks that sign and then send keep their order, however long each signatur
     ['a', 'b', 'c'],
   )
   await assert.rejects(diseq.close({ timeoutMs: 0 }))
+})
+
+const lastOf = (texts: string[]) => texts.map((text) => text.at(-1)).join('')
+
+test('a send follows the calls that were started before it, and close delivers them all', async () => {
+  const { sender, signatures } = aSlowKey()
+  const { diseq, texts, finalize } = await aNetwork(undefined, { sender })
+  const place = async (text: string, hops: number) => {
+    const signed = await diseq.sign(entry(text))
+    for (let hop = 0; hop < hops; hop++) await undefined
+    return diseq.send({ ...signed })
+  }
+  const reused = Buffer.from('b')
+  const calls: Promise<unknown>[] = [
+    place('a', 500),
+    diseq.send({ namespace: 'log', data: reused }),
+    diseq.sendMany([entry('c'), entry('d')]),
+    diseq.sign(entry('never sent')),
+    place('e', 0),
+    diseq.send([entry('f'), entry('g')]),
+    place('h', 500),
+  ]
+  reused.fill(0)
+  const closing = diseq.close()
+  await assert.rejects(diseq.send(entry('x')), { code: 'aborted' })
+  await assert.rejects(diseq.sign(entry('x')), { code: 'aborted' })
+  await waitFor('all are being signed', () => signatures.length === 4)
+  for (const finish of signatures.toReversed()) finish()
+  await Promise.all(calls)
+  assert.equal(lastOf(texts()), 'abcdefgh')
+  assert.equal(await Promise.race([closing, setImmediate('open')]), 'open')
+  await finalize()
+  await closing
+})
+
+test('a send follows the whole of an earlier array, and an iterable follows earlier calls', async () => {
+  const { diseq, texts } = await aNetwork(undefined, { sender: senderOfSeed(new Uint8Array(32)) })
+  const large = [...'abcdefghijklmnopqrstuvw'].map((text) => entry(text.padStart(200_000)))
+  const place = async (text: string) => diseq.send(await diseq.sign(entry(text)))
+  await Promise.all([
+    diseq.sendMany(large),
+    diseq.send(entry('x')),
+    place('y'),
+    diseq.sendMany([entry('z')].values()),
+  ])
+  assert.equal(lastOf(texts()), 'abcdefghijklmnopqrstuvwxyz')
+  await assert.rejects(diseq.close({ timeoutMs: 0 }))
+})
+
+test('messages that were signed beforehand keep the order of their sends', async () => {
+  const { sender, signatures } = aSlowKey()
+  const { diseq, texts } = await aNetwork(undefined, { sender })
+  const [first, second] = [diseq.sign(entry('b')), diseq.sign(entry('c'))]
+  await waitFor('both are being signed', () => signatures.length === 2)
+  signatures[0]()
+  const signed = await first
+  // Both wait for the second signature, whose message must not overtake them.
+  const sends = [diseq.send(entry('a')), diseq.send(signed)]
+  signatures[1]()
+  await Promise.all([...sends, diseq.send(await second)])
+  assert.equal(lastOf(texts()), 'abc')
+  await assert.rejects(diseq.close({ timeoutMs: 0 }))
+})
+
+test('a send that waits for a key has its limits, and close names it', async () => {
+  const { diseq, texts } = await aNetwork(undefined, { sender: aSlowKey().sender })
+  const hanging = assert.rejects(diseq.sign(entry('a')), { code: 'aborted' })
+  await assert.rejects(diseq.send(entry('b'), { timeoutMs: 1 }), { code: 'timeout', mayBecomeFinal: false })
+  await assert.rejects(diseq.sendMany([entry('b')], { timeoutMs: 1 }), { code: 'timeout' })
+  const waiting = assert.rejects(diseq.send(entry('c')), { code: 'aborted', mayBecomeFinal: false })
+  const ids = [JSON.parse(messageToText(entry('c'))).id]
+  await assert.rejects(diseq.close({ timeoutMs: 1 }), { code: 'timeout', ids })
+  await Promise.all([hanging, waiting])
+  assert.deepEqual(texts(), [])
+})
+
+test('a send follows an earlier submit, which close lets finish', async () => {
+  const { diseq, texts, finalize } = await aNetwork(undefined, { sender: senderOfSeed(new Uint8Array(32)) })
+  using db = new DatabaseSync(':memory:')
+  const replica = replicate(diseq, db, {
+    namespaces: ['log'],
+    apply: (_, { text }) => text,
+    owner: () => 'acme',
+  })
+  const outcome = replica.submit(entry('a'), { key: 'a' })
+  const [sent, closing] = [diseq.send(entry('b')), diseq.close()]
+  await assert.rejects(replica.submit(entry('x'), { key: 'x' }), { code: 'aborted' })
+  await sent
+  assert.equal(lastOf(texts()), 'ab')
+  await finalize()
+  assert.equal(await outcome, 'a')
+  await Promise.all([closing, replica.join()])
 })
 
 test('a key that hangs holds up only its namespace, and only until its call ends', async () => {
