@@ -30,7 +30,6 @@ from ._sending import LINGER_SECONDS, Sending
 from ._signing import Sender
 from ._submission import Stream, Submission
 from ._tasks import require_timeout
-from ._turns import Turn
 from ._verifier.tasks import stop
 from ._verifier.tokens import nodes_with_tokens
 from ._verify import Trust
@@ -106,8 +105,9 @@ class AsyncClient:
 
     async def close(self) -> None:
         """Delivers the queued messages, waits until they are final, and closes the connections. A later call opens new
-        ones. Running sends finish, but take nothing more from an iterable. Other calls end with AbortedError, and a
-        consumer without `last` ends without an error.
+        ones. Running sends finish, but take nothing more from an iterable that is no list or tuple. So do `sign`, with
+        the `send` of its result, and a replica's `submit`. Then other calls end with AbortedError, and a consumer
+        without `last` ends without an error.
 
         Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """
@@ -119,7 +119,7 @@ class AsyncClient:
         Raises DuplicateError if it is unsigned and repeats an earlier message.
         """
         with Submission(self._failover, [message], timeout) as submission:
-            return (await self._session().send(submission))[0]
+            return (await self._session().send_in_turn(submission))[0]
 
     async def send_many(
         self,
@@ -134,6 +134,13 @@ class AsyncClient:
         """
         sending = self._session()
         with Stream(self._failover, timeout, quota_timeout, sending.advance) as stream:
+            # Any other iterable may never end, so later calls cannot wait for it, and `close` cuts it off.
+            if isinstance(messages, list | tuple):
+                stream.is_finite = True
+                valid = [each for each in messages if isinstance(each, Message)]
+                stream.take_turn(sending.turns.for_send(valid, is_long=True))
+            else:
+                stream.earlier = sending.turns.snapshot()
             sending.advance(stream)
             try:
                 if isinstance(messages, AsyncIterable):
@@ -154,7 +161,7 @@ class AsyncClient:
         A message that is also sent outside the group may split it. `wait_many` checks the result for that.
         """
         with Submission(self._failover, messages, timeout, is_group=True) as submission:
-            return await self._session().send(submission)
+            return await self._session().send_in_turn(submission)
 
     async def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
         """The position of a message or id, once it is final. With `trust`, it is proven.
@@ -185,12 +192,13 @@ class AsyncClient:
         """
         trust = self._require_proofs('sign').trust
         deadline = time.monotonic() + require_timeout(timeout)
-        with Turn(self, require_message(message).namespace) as turn:
+        turns = self._session().turns
+        with turns.delaying_close(), turns.for_sign(require_message(message)) as turn:
             if message.expires_at is None:
                 message = with_expiry(message, await self.expiry(timeout=timeout))
             if not await turn.ready(deadline - time.monotonic()):
                 raise timed_out(timeout, self._nodes[0].url)
-            return sender.sign(message, trust)
+            return turns.note_signed(turn, sender.sign(message, trust))
 
     async def expiry(self, *, timeout: float = math.inf) -> int:
         """An `expires_at` for a signed message: 4,096 above a final height.
@@ -283,9 +291,8 @@ class AsyncClient:
     async def _close(self, exiting_thread: int | None, cause: BaseException | None) -> None:
         # Tasks that were created before this call get to queue their messages.
         await asyncio.sleep(0)
-        self._closes.add(exiting_thread)
         session = self._session()
-        await session.close(cause)
+        await session.close(cause, partial(self._closes.add, exiting_thread))
         self._note_written([session.anchor.height])
         while ended := self._take_ended_session():
             await Sending(self._failover, self._proofs, ended.queue, ended.anchor).close(cause)

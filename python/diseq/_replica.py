@@ -247,8 +247,9 @@ class AsyncReplica(ReplicaCore):
         """
         deadline = Deadline(timeout, f'the request {key!r} has no outcome')
         steps, result = Request(self._host, message, key).steps(), None
+        turns = self._client._session().turns
         try:
-            with Turn(self._client, message.namespace) as turn:
+            with turns.delaying_close(), turns.for_send([message]) as turn:
                 while not isinstance(step := _next_step(steps, result), str):
                     result = await self._perform(step, deadline, turn)
         except Error as error:
@@ -319,10 +320,11 @@ class AsyncReplica(ReplicaCore):
                 return None
 
     async def _send(self, message: Message, deadline: Deadline, turn: Turn) -> Sent:
-        while not await turn.ready(deadline.left()):
-            pass
+        if not await turn.ready(deadline.left()):
+            raise deadline.error()
         turn.end()
-        return await self._client.send(message, timeout=deadline.left())
+        with within_turn():
+            return await self._client.send(message, timeout=deadline.left())
 
     async def _latest(self, step: Latest) -> int:
         async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:

@@ -69,8 +69,11 @@ class Deadline:
     def left(self, is_locked: bool = False) -> float:
         """Seconds that any wait accepts. Raises WaitTimeoutError if there are none."""
         if (seconds := self._end - time.monotonic()) <= 0:
-            raise WaitTimeoutError(f'{self._sentence}: {_LOCKED}' if is_locked else self._sentence, code='timeout')
+            raise self.error(is_locked)
         return min(seconds, threading.TIMEOUT_MAX)
+
+    def error(self, is_locked: bool = False) -> WaitTimeoutError:
+        return WaitTimeoutError(f'{self._sentence}: {_LOCKED}' if is_locked else self._sentence, code='timeout')
 
 
 class ReplicaCore:

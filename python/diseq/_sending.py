@@ -3,6 +3,7 @@
 import asyncio
 import math
 import time
+from collections.abc import Callable, Sequence
 
 from ._errors import Error, WaitTimeoutError, aborted, copy_of, timed_out
 from ._failover import Failover, warn_of_ids
@@ -15,6 +16,7 @@ from ._proofs import Proofs
 from ._queue import Queue, QueueEntry
 from ._submission import Stream, Submission
 from ._tasks import Calls
+from ._turns import Turn, Turns
 from ._waiting import Waits
 from ._writer import Writer
 
@@ -33,12 +35,19 @@ class Sending:
         lookups = Lookups(failover, queue, self.anchor, proofs)
         self._writer = Writer(failover, queue, self.anchor, lookups)
         self._waits = Waits(failover, queue, self.anchor, lookups)
+        self.turns = Turns()
 
     async def send(self, call: Submission) -> list[Sent]:
         """Sends all that the call has, and ends it. Cancellation withdraws what no node can have."""
         self.complete(call)
         await self._await_sent(call, math.inf)
         return call.result()
+
+    async def send_in_turn(self, call: Submission) -> list[Sent]:
+        """Like `send`, but after the earlier calls of its namespaces that have yet to queue their messages."""
+        if self.turns.must_wait(messages := call.slots[:-1]):
+            call.take_turn(self.turns.for_send(messages))
+        return await self.send(call)
 
     def complete(self, call: Submission) -> None:
         """Like `send`, for a caller that waits for `on_end`."""
@@ -82,17 +91,33 @@ class Sending:
             self.queue.calls.add(call)
             if call.deadline < math.inf:
                 call.timer = loop.call_later(call.deadline - time.monotonic(), self._expire, call)
-        if call.queued_count < call.due_count:
+        if call.queued_count < call.due_count and not self._holds(call):
             if call.linger:
                 call.linger.cancel()
             call.linger, due = None, call.slots[call.queued_count : call.due_count]
             for messages in in_requests(due) if isinstance(call, Stream) else [due]:
                 self.queue.add(call, messages)
+        if call.turn and call.is_complete and call.queued_count == call.count:
+            call.turn.end()
         if call.is_done or (call.duplicates and not isinstance(call, Stream)):
             self.queue.end(call)
-        elif call.queued_count < call.count and call.linger is None:
+        elif call.queued_count < call.count and call.linger is None and not call.is_held:
             call.linger = loop.call_later(LINGER_SECONDS, self._stop_lingering, call)
         self._writer.wake()
+
+    def _holds(self, call: Submission) -> bool:
+        """Whether its due messages must wait for earlier calls. It advances again after those."""
+
+        def resume(_: object) -> None:
+            call.is_held = False
+            self.advance(call)
+
+        if call.earlier and not call.is_held:
+            earlier = (call.earlier.get(each.namespace) for each in call.slots[call.queued_count : call.due_count])
+            if pending := next((each for each in earlier if each and not each.done()), None):
+                call.is_held = True
+                pending.add_done_callback(resume)
+        return call.is_held
 
     def abandon(self, call: Submission) -> None:
         """Its caller was interrupted, and may retry it even if a node has just acknowledged it."""
@@ -104,18 +129,32 @@ class Sending:
         self._writer.wake()
         return await self._waits.positions_of(ids, timeout)
 
-    async def close(self, cause: BaseException | None) -> None:
+    async def close(self, cause: BaseException | None, stop_readers: Callable[[], object] | None = None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""
         queue, running = self.queue, list(self.queue.calls)
         is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
         patience = GRACE_SECONDS if is_interrupted else max(self._failover.busy_timeout, _MIN_CLOSE_SECONDS)
         entries = list(queue.entries)
         try:
-            for call in running:
-                self._cut_off(call)
+            try:
+                for call in running:
+                    self._cut_off(call, is_interrupted)
+                # A running `sign` needs an expiry, and a `submit` its replica's consumer.
+                unfinished = list(self.turns.unfinished)
+                has_stalled = await self._await_ends(unfinished, patience, is_interrupted)
+            finally:
+                if stop_readers:
+                    stop_readers()
+            is_unfinished = has_stalled
+            for call in queue.calls.difference(running):
+                running.append(call)
+                self._cut_off(call, is_interrupted)
             await self.calls.abort()
-            has_stalled = await self._await_ends(running, patience, is_interrupted)
+            has_stalled = has_stalled or await self._await_ends(running, patience, is_interrupted)
             failure = self._end_calls(running, patience)
+            if is_unfinished and not (failure or is_interrupted):
+                why = f'a running sign or submit has not finished after {patience:g} s without progress'
+                failure = WaitTimeoutError(why, code='timeout', node=self._node.url)
             entries = [each for each in queue.entries if each.call is None]
             await self._flush(entries, GRACE_SECONDS if has_stalled else patience, failure)
         except Error as error:
@@ -133,8 +172,10 @@ class Sending:
             for node in self._failover.nodes:
                 await node.connections.close()
 
-    def _cut_off(self, call: Submission) -> None:
-        """Queues all that the call has taken, and stops its source."""
+    def _cut_off(self, call: Submission, is_interrupted: bool) -> None:
+        """Queues all that the call has taken, and stops its source. Only an interruption stops a list."""
+        if call.is_finite and not is_interrupted:
+            return
         if not call.is_complete:
             call.is_cut_off = True
             # This cancels the wait for an async source.
@@ -142,7 +183,7 @@ class Sending:
                 call.on_end()
         self.complete(call)
 
-    async def _await_ends(self, calls: list[Submission], patience: float, is_interrupted: bool) -> bool:
+    async def _await_ends(self, calls: Sequence[Submission | Turn], patience: float, is_interrupted: bool) -> bool:
         """Returns True if it gives up, after `patience` seconds without progress. After an interruption, progress does
         not extend that time."""
         started_at = time.monotonic()

@@ -3,7 +3,7 @@
 import asyncio
 import math
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, TypeVar
 
 from ._errors import Error, aborted, copy_of, duplicate
@@ -12,6 +12,7 @@ from ._groups import as_group
 from ._messages import Message, Room, Sent
 from ._mistakes import check
 from ._tasks import require_timeout
+from ._turns import Turn
 
 L = TypeVar('L', bound='Ledger')
 
@@ -81,6 +82,14 @@ class Submission(Ledger):
     """The caller adds no more messages."""
     is_cut_off = False
     """`close` has stopped its source, so it fails once the messages that it has taken are sent."""
+    is_finite = False
+    """Its source is a list or a tuple, which `close` lets finish."""
+    turn: Turn | None = None
+    """Later calls wait for it until all its messages are queued."""
+    earlier: Mapping[str | None, asyncio.Future[None]] = {}
+    """What the messages of each namespace wait for before they are queued."""
+    is_held = False
+    """It is waiting for one of those."""
     has_unchecked = False
     """It has signed messages whose chain was not known yet."""
     queued_count = 0
@@ -110,6 +119,11 @@ class Submission(Ledger):
     def is_done(self) -> bool:
         return self.sent_count == self.count and (self.is_complete or bool(self.duplicates))
 
+    def take_turn(self, turn: Turn) -> None:
+        self.turn = turn
+        if not turn.is_alone:
+            self.earlier = dict.fromkeys(turn.namespaces, turn.released())
+
     def check(self, messages: Iterable[Message]) -> None:
         """Raises TypeError or ValueError for what must not be sent."""
         for message in messages:
@@ -133,6 +147,8 @@ class Submission(Ledger):
         elif error or self.is_cut_off:
             self.error = copy_of(error or aborted())
         self.has_ended = True
+        if self.turn:
+            self.turn.end()
         for timer in filter(None, [self.timer, self.linger]):
             timer.cancel()
         self.wake()

@@ -164,6 +164,49 @@ class Async(unittest.IsolatedAsyncioTestCase):
         await asyncio.gather(*tasks)
         self.assertEqual(signed, [b'%d' % number for number in range(len(tasks))])
 
+    async def test_a_send_follows_the_calls_that_were_started_before_it_and_close_delivers_them_all(self) -> None:
+        client, sender = self.client, diseq.Sender()
+
+        async def expiry(**_: float) -> int:
+            await asyncio.sleep(delays.pop())
+            return 9
+
+        async def place(text: str) -> None:
+            await client.send(await client.sign(Message(text), sender))
+
+        delays = [0, 0, 0.02, 0.05]
+        vars(client).update(expiry=expiry, _require_proofs=self.reader._require_proofs)
+        calls = [
+            place('a'),
+            client.send(Message('b')),
+            client.send_many([Message(text.rjust(200_000)) for text in 'cdefghijklmnopqrs']),
+            client.sign(Message('never sent'), sender),
+            place('t'),
+            client.send_group([Message('u', 'other'), Message('v')]),
+            client.send(Message('w', 'other')),
+            place('x'),
+            client.send_many(iter([Message('y')])),
+        ]
+        tasks = asyncio.gather(*calls)
+        await client.close()
+        self.assertEqual(bytes(each[-1] for each in self.node.stored), b'abcdefghijklmnopqrstuvwxy')
+        await tasks
+
+    async def test_a_send_that_waits_for_a_sign_has_its_timeout_and_close_names_it(self) -> None:
+        client = self.reader
+        client._failover.busy_timeout = 0
+        with mock.patch('diseq._proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
+            signing = asyncio.create_task(client.sign(A, diseq.Sender()))
+            await asyncio.sleep(0)
+            with self.assertRaises(diseq.DeadlineError) as late:
+                await client.send(A, timeout=0.01)
+            self.assertFalse(late.exception.may_become_final)
+            results = asyncio.gather(signing, client.send(B), return_exceptions=True)
+            with mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0.1), self.assertRaises(diseq.Error) as caught:
+                await client.close()
+        self.assertEqual(caught.exception.ids, [B.id])
+        self.assertEqual([type(each) for each in await results], [diseq.AbortedError] * 2)
+
     async def test_a_sign_that_fails_or_is_cancelled_holds_up_no_later_one(self) -> None:
         sign = partial(self.reader.sign, sender=diseq.Sender())
         with mock.patch('diseq._proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):

@@ -418,6 +418,24 @@ class Replicas(ReplicaCase):
 
         asyncio.run(main())
 
+    def test_the_clients_close_lets_a_running_submit_finish(self) -> None:
+        log = Log('a')
+        client = log.for_asyncio()
+
+        async def sign(message: Message, sender: diseq.Sender, **_: float) -> Message:
+            await asyncio.sleep(0.05)
+            return log.sign(message, sender)
+
+        async def main() -> None:
+            vars(client).update(sign=sign)
+            options = {'namespaces': ['app'], 'init': init, 'apply': append, 'owner': owner, 'sender': SENDER}
+            async with diseq.replicate(client, self.open(), **options) as replica:
+                outcome = asyncio.create_task(submit(replica, 'b', 'b'))
+                await client.close()
+                self.assertEqual(outcome.result(), 2)
+
+        asyncio.run(main())
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 
