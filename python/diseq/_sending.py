@@ -108,13 +108,15 @@ class Sending:
     def _holds(self, call: Submission) -> bool:
         """Whether its due messages must wait for earlier calls. It advances again after those."""
 
-        def resume(_: object) -> None:
+        def resume(done: asyncio.Future[None]) -> None:
             call.is_held = False
+            call.earlier = {namespace: each for namespace, each in call.earlier.items() if each is not done}
             self.advance(call)
 
         if call.earlier and not call.is_held:
             earlier = (call.earlier.get(each.namespace) for each in call.slots[call.queued_count : call.due_count])
-            if pending := next((each for each in earlier if each and not each.done()), None):
+            # Even if the future is done, the tasks that were woken with it may not have run yet.
+            if pending := next(filter(None, earlier), None):
                 call.is_held = True
                 pending.add_done_callback(resume)
         return call.is_held
@@ -129,7 +131,7 @@ class Sending:
         self._writer.wake()
         return await self._waits.positions_of(ids, timeout)
 
-    async def close(self, cause: BaseException | None, stop_readers: Callable[[], object] | None = None) -> None:
+    async def close(self, cause: BaseException | None, stop_readers: Callable[[], object] = lambda: None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""
         queue, running = self.queue, list(self.queue.calls)
         is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
@@ -137,24 +139,12 @@ class Sending:
         entries = list(queue.entries)
         try:
             try:
-                for call in running:
-                    self._cut_off(call, is_interrupted)
-                # A running `sign` needs an expiry, and a `submit` its replica's consumer.
-                unfinished = list(self.turns.unfinished)
-                has_stalled = await self._await_ends(unfinished, patience, is_interrupted)
+                unfinished = await self._await_turns(running, patience, is_interrupted)
             finally:
-                if stop_readers:
-                    stop_readers()
-            is_unfinished = has_stalled
-            for call in queue.calls.difference(running):
-                running.append(call)
-                self._cut_off(call, is_interrupted)
+                stop_readers()
             await self.calls.abort()
-            has_stalled = has_stalled or await self._await_ends(running, patience, is_interrupted)
-            failure = self._end_calls(running, patience)
-            if is_unfinished and not (failure or is_interrupted):
-                why = f'a running sign or submit has not finished after {patience:g} s without progress'
-                failure = WaitTimeoutError(why, code='timeout', node=self._node.url)
+            has_stalled = unfinished is not None or await self._await_ends(running, patience, is_interrupted)
+            failure = self._end_calls(running, patience) or unfinished
             entries = [each for each in queue.entries if each.call is None]
             await self._flush(entries, GRACE_SECONDS if has_stalled else patience, failure)
         except Error as error:
@@ -171,6 +161,18 @@ class Sending:
                 await self._writer.stop()
             for node in self._failover.nodes:
                 await node.connections.close()
+
+    async def _await_turns(self, running: list[Submission], patience: float, is_interrupted: bool) -> Error | None:
+        """Cuts off the running calls, and lets `sign` and `submit` finish, which need other calls and a consumer. Adds
+        the calls that have started meanwhile to `running`. Returns an error if it gives up."""
+        for call in running:
+            self._cut_off(call, is_interrupted)
+        has_stalled = await self._await_ends(list(self.turns.unfinished), patience, is_interrupted)
+        for call in self.queue.calls.difference(running):
+            running.append(call)
+            self._cut_off(call, is_interrupted)
+        why = f'a running sign or submit has not finished after {patience:g} s without progress'
+        return WaitTimeoutError(why, code='timeout', node=self._node.url) if has_stalled else None
 
     def _cut_off(self, call: Submission, is_interrupted: bool) -> None:
         """Queues all that the call has taken, and stops its source. Only an interruption stops a list."""

@@ -90,8 +90,9 @@ export interface Connection {
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>
-  /** Delivers every queued message, and waits until it is final, as `Client.flush` does. Running sends finish, but
-   *  `sendMany` takes nothing more from its iterable. Other running and later calls end with ClientError `aborted`, and a
+  /** Delivers every queued message, and waits until it is final, as `Client.flush` does. Running calls of `send`,
+   *  `sign` and a replica's `submit` finish, and a signed result can still be sent at once. `sendMany` finishes an array, but
+   *  takes nothing more from another iterable. Other running and later calls end with ClientError `aborted`, and a
    *  consumer without `to` ends without an error. `await using` calls it.
    *  @throws ClientError with the `ids` that are not final. */
   close(options?: CallLimits): Promise<void>
