@@ -149,7 +149,7 @@ export default [
     name: 'close-does-not-wait',
     patch: {
       file: 'client/writing/sender.ts',
-      from: 'if (entries.length === 0 && queue.expired.size === 0) return',
+      from: 'if (entries.length === 0 && queue.expired.size === 0 && !earlier) return',
       to: 'return',
     },
     killedBy: 'close waits until what was sent is final',
