@@ -39,7 +39,7 @@ export function turnsOf(connection: object): Turns {
   return turns
 }
 
-export class Turns {
+class Turns {
   isClosing = false
   readonly #lines = new Map<Namespace, Line>()
   /** Each with the messages of the `send` that waits in it. */
