@@ -118,10 +118,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     { timeoutMs, ...options }: SubmitOptions,
     end: AbortSignal,
   ): Promise<readonly MessageState[]> {
-    // The caller may reuse its objects and buffers meanwhile.
-    const messages = given.map((each) =>
-      Object.assign(copyOf(each), each.data instanceof Uint8Array && { data: new Uint8Array(each.data) }),
-    )
+    const messages = mapMessages(given, (message) => {
+      checkMessage(message)
+      // The caller may reuse its objects and buffers meanwhile.
+      return { ...copyOf(message), data: new Uint8Array(message.data) }
+    })
     return this.#within(end, { signal: options.signal, timeoutMs }, async (signal) => {
       const own = sendOptionsOf(options, signal)
       const turn = this.#turns.forSend(given, messages)
