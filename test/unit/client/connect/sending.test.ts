@@ -244,7 +244,7 @@ test('tasks that sign and then send keep their order, however long each signatur
 
 const lastOf = (texts: string[]) => texts.map((text) => text.at(-1)).join('')
 
-test('a send follows the calls that were started before it, and close delivers them all', async () => {
+test('a send follows the calls that were started before it, and close delivers them all', async (t) => {
   const { sender, signatures } = aSlowKey()
   const { diseq, texts, finalize } = await aNetwork(undefined, { sender })
   const place = async (text: string, hops: number) => {
@@ -263,7 +263,7 @@ test('a send follows the calls that were started before it, and close delivers t
     place('h', 500),
   ]
   reused.fill(0)
-  const closing = diseq.close()
+  const closing = diseq.close({ signal: t.signal })
   await assert.rejects(diseq.send(entry('x')), { code: 'aborted' })
   await assert.rejects(diseq.sign(entry('x')), { code: 'aborted' })
   await waitFor('all are being signed', () => signatures.length === 4)
