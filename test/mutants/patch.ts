@@ -24,12 +24,14 @@ export function applyPatch(source: string, { file, from, to }: Patch): string {
   return parts.join(to)
 }
 
-/** Patches the modules that this process loads from now on, whether from src/, dist/ or an earlier release. */
-export function loadWithPatches(patches: readonly Patch[]): void {
+/** Patches the modules that this process loads from now on, whether from src/, dist/ or an earlier release.
+ *  @param ofEarlierRelease replaces the patches in an earlier release, if the text has moved since. */
+export function loadWithPatches(patches: readonly Patch[], ofEarlierRelease = patches): void {
   registerHooks({
     load: (url, context, next) => {
       const loaded = next(url, context)
-      const own = patches.filter(
+      const isOfThisCheckout = url.startsWith(sourceUrl) || url.startsWith(builtUrl)
+      const own = (isOfThisCheckout ? patches : ofEarlierRelease).filter(
         ({ file }) => url.endsWith(`/src/${file}`) || url === builtUrl + file.replace(/ts$/, 'js'),
       )
       if (own.length === 0) return loaded

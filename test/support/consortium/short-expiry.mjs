@@ -2,4 +2,8 @@
 import '../manual/short-eras.mjs'
 import { loadWithPatches } from '../../mutants/patch.ts'
 
-loadWithPatches([{ file: 'codec/limits.ts', from: 'signedLifeBlocks = ', to: 'signedLifeBlocks = 48 || ' }])
+const shorter = { from: 'signedLifeBlocks = ', to: 'signedLifeBlocks = 48 || ' }
+loadWithPatches(
+  [{ file: 'codec/limits.ts', ...shorter }],
+  [{ file: 'client/signing/sender-verdict.ts', ...shorter }],
+)
