@@ -45,14 +45,15 @@ async function publicNames(folder: string): Promise<string[]> {
 }
 
 testWithLastRelease(
-  'every documented export, command, flag, option, variable and metric remains',
+  'every documented export, command, flag, option, variable and metric remains, or has an upgrade step',
   async (_, release) => {
     const [earlier, current] = [await publicNames(release), await publicNames(checkout)]
     for (const name of ['./client Client', 'diseq send --wait', 'DISEQ_HTTP', 'diseq_node_ready'])
       assert(earlier.includes(name), name)
     assert.deepEqual(
       earlier.filter((name) => !current.includes(name)),
-      [],
+      // Each of these has an upgrade step in the changelog.
+      ['. NotSequencedError'],
     )
   },
 )
