@@ -2,7 +2,7 @@
 // `npm run bench:application -- --help`. docs/performance.md has the figures.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Command } from 'commander'
-import { usageOf } from '../src/load/processes.ts'
+import { usageOf } from '../src/cli/load/processes.ts'
 import { integerOption } from '../src/cli/command.ts'
 import { startDiseq } from './application/diseq.ts'
 import { startNats } from './application/nats.ts'

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BenchNetwork, freePorts } from '../src/cli/commands/bench/bench-network.ts'
-import { homePaths } from '../src/home/home-paths.ts'
+import { homePaths } from '../src/state/home/home-paths.ts'
 import { builtMain } from './compare/diseq.ts'
 
 const pythonVerifier = fileURLToPath(new URL('../python/diseq_verify.py', import.meta.url))

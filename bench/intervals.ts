@@ -2,7 +2,7 @@
 // `node bench/intervals.ts [--intervals 0,100,200] [--duration 60]`, after `npm run build`.
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
-import { randomWorkload, runStage, type StageFigures } from '../src/load/index.ts'
+import { randomWorkload, runStage, type StageFigures } from '../src/cli/load/index.ts'
 import { launchContender } from './compare/diseq-launch.ts'
 import { monthGbOf } from './old-home/disk.ts'
 import './steal-time.ts'

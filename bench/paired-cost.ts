@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { DiseqTarget, randomWorkload, runStage, type StageFigures } from '../src/load/index.ts'
+import { DiseqTarget, randomWorkload, runStage, type StageFigures } from '../src/cli/load/index.ts'
 import { BenchNetwork } from '../src/cli/commands/bench/bench-network.ts'
 import './steal-time.ts'
 import { conclude, judgeCost, requireKeptUp } from './verdicts.ts'

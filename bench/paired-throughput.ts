@@ -2,7 +2,7 @@
 // [--size 200] [--pairs 12]`. Each runs a network of its own, and the load alternates between them every few seconds, so
 // both see the same drift in the machine's speed. Unlike paired-cost.ts, this counts the work that a build causes for peers.
 import { parseArgs } from 'node:util'
-import { DiseqTarget, randomWorkload, runStage } from '../src/load/index.ts'
+import { DiseqTarget, randomWorkload, runStage } from '../src/cli/load/index.ts'
 import { BenchNetwork } from '../src/cli/commands/bench/bench-network.ts'
 import { builtMain } from './compare/diseq.ts'
 import { orderOf } from './compare/ratios.ts'

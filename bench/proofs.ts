@@ -1,9 +1,9 @@
 // Measures the size of proofs and the CPU time of their verification, with 4, 21 and 100 validators of equal
 // power. Prints a Markdown table for docs/performance.md. Run: `node bench/proofs.ts`.
-import { sha256, verifySignature } from '../src/crypto/portable/library.ts'
+import { sha256, verifySignature } from '../src/core/crypto/portable/library.ts'
 import { type Trust, trustGenesis, verifyProof } from '../src/proofs/index.ts'
-import { thresholdsOf } from '../src/quorum/index.ts'
-import type { Message } from '../src/types/index.ts'
+import { thresholdsOf } from '../src/core/quorum/index.ts'
+import type { Message } from '../src/core/types/index.ts'
 import { provenChain, there } from '../test/support/proven-chain.ts'
 import './steal-time.ts'
 

@@ -2,13 +2,13 @@
 // and the proof of an auction with 10 bids. The chain has one validator and the launch page's rules, and is built in
 // memory with a node's code. Run `node bench/quiet-namespace.ts [BLOCKS]`.
 import assert from 'node:assert/strict'
-import { Ranges } from '../src/replica/attesting/ranges.ts'
-import { openAuction, verifyAuction } from '../src/sealed/index.ts'
+import { Ranges } from '../src/node/replica/attesting/ranges.ts'
+import { openAuction, verifyAuction } from '../src/client/sealed/index.ts'
 import { verifySpans } from '../src/proofs/index.ts'
-import { defaultCheckpointRule } from '../src/trie/index.ts'
+import { defaultCheckpointRule } from '../src/core/trie/index.ts'
 import { aMessage, builderTimeMs } from '../test/support/chain-builder.ts'
 import { assertProven, indexOf, spanProofOf } from '../test/support/proven-chain.ts'
-import { World } from '../test/unit/sealed/world.ts'
+import { World } from '../test/unit/client/sealed/world.ts'
 import './steal-time.ts'
 
 const blockCount = Number(process.argv[2] ?? 200_000)

@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Client } from '../src/client/index.ts'
-import { genesisToJson } from '../src/codec/index.ts'
+import { genesisToJson } from '../src/core/codec/index.ts'
 import { type Trust, trustGenesis } from '../src/proofs/index.ts'
-import { followRounds, seal } from '../src/sealed/index.ts'
+import { followRounds, seal } from '../src/client/sealed/index.ts'
 import { TestNetwork } from '../test/support/processes.ts'
 import './steal-time.ts'
 

@@ -2,7 +2,7 @@
 // namespace sends that many messages of 8 kB, and another four small ones a second, on a simulated network of four.
 // Times are the simulation's, so the load of the machine changes nothing. Blocks take some 400 messages a second here.
 import assert from 'node:assert/strict'
-import { defaultLimits } from '../src/codec/index.ts'
+import { defaultLimits } from '../src/core/codec/index.ts'
 import { run, type Scenario } from '../src/simulation/index.ts'
 
 const nodes = 4

@@ -4,7 +4,7 @@
 // that misses the target, or with 4 if no validator may be faulty. Times are the simulation's, so the load
 // of the machine changes nothing.
 import { parseArgs } from 'node:util'
-import { defaultConfig } from '../src/home/config.ts'
+import { defaultConfig } from '../src/state/home/config.ts'
 import { type Setup, searchSlowness, severityOf, type Trial } from '../src/simulation/index.ts'
 import type { Verdict } from '../test/hostile/verdict.ts'
 import { conclude, judgeSlowness } from './verdicts.ts'

@@ -1,5 +1,5 @@
 // A benchmark that measures real time imports this file, which prints the machine's steal time when the process ends.
-import { machineTime, stealShareOf } from '../src/load/index.ts'
+import { machineTime, stealShareOf } from '../src/cli/load/index.ts'
 
 const start = machineTime()
 process.on('exit', (code) => {

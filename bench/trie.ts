@@ -3,8 +3,8 @@
 // node bench/trie.ts [--groups 100,1000] [leaves …]
 
 import { parseArgs } from 'node:util'
-import { sha256 } from '../src/crypto/native/hash.ts'
-import { insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/trie/index.ts'
+import { sha256 } from '../src/core/crypto/native/hash.ts'
+import { insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/core/trie/index.ts'
 import { MemoryPageLog } from '../test/support/memory-store.ts'
 import './steal-time.ts'
 

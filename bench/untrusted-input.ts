@@ -1,8 +1,8 @@
 // Measures how long an untrusted peer or client can block a node's main thread: the CPU time of one plausible input of
 // maximum size at each public entry point. Prints a Markdown table for docs/internals/reliability.md. Run:
 // `node bench/untrusted-input.ts`.
-import { createServer } from '../src/api/index.ts'
-import { Methods } from '../src/blob-api/methods.ts'
+import { createServer } from '../src/node/api/index.ts'
+import { Methods } from '../src/node/blob-api/methods.ts'
 import {
   decodeFinalBlock,
   defaultLimits,
@@ -16,20 +16,20 @@ import {
   maxValidators,
   peerIdOf,
   setOfGenesis,
-} from '../src/codec/index.ts'
-import { createSigner, publicKeyOf, sha256, sha256Hex, signingInput } from '../src/crypto/native/index.ts'
-import { Counters } from '../src/network/counters.ts'
-import { Admission, type Channel } from '../src/network/frames/admission.ts'
-import { encodeBundle } from '../src/network/frames/bundles.ts'
-import { PeerScores } from '../src/network/peers/peer-scores.ts'
-import { defaultSettings } from '../src/network/ports.ts'
-import { checkReservedMessage, messageOfEvidence, messageOfSetChange } from '../src/sequencing/index.ts'
-import type { BatchId, Evidence, Message, PeerId, PoolCommitment, VrfPublicKey } from '../src/types/index.ts'
+} from '../src/core/codec/index.ts'
+import { createSigner, publicKeyOf, sha256, sha256Hex, signingInput } from '../src/core/crypto/native/index.ts'
+import { Counters } from '../src/node/network/counters.ts'
+import { Admission, type Channel } from '../src/node/network/frames/admission.ts'
+import { encodeBundle } from '../src/node/network/frames/bundles.ts'
+import { PeerScores } from '../src/node/network/peers/peer-scores.ts'
+import { defaultSettings } from '../src/node/network/ports.ts'
+import { checkReservedMessage, messageOfEvidence, messageOfSetChange } from '../src/core/sequencing/index.ts'
+import type { BatchId, Evidence, Message, PeerId, PoolCommitment, VrfPublicKey } from '../src/core/types/index.ts'
 import { FakeNode } from '../test/support/api-node.ts'
 import { blobNamespace, blobOf } from '../test/support/blob-client.ts'
 import { fixedSets } from '../test/support/fixed-sets.ts'
 import { verifyOn } from '../test/support/set-changes.ts'
-import { aBlockId, aChain } from '../test/unit/network/signed-frames.ts'
+import { aBlockId, aChain } from '../test/unit/node/network/signed-frames.ts'
 import './steal-time.ts'
 
 interface Cost {

@@ -1,5 +1,5 @@
 // The checks behind the benchmarks' exit codes. test/unit/bench/verdicts.test.ts plants an error for each.
-import type { StageFigures } from '../src/load/index.ts'
+import type { StageFigures } from '../src/cli/load/index.ts'
 import { describeVerdict, exitCodeOf, type Verdict } from '../test/hostile/verdict.ts'
 import type { Figures, Overload } from './overload/run.ts'
 

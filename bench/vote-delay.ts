@@ -2,9 +2,9 @@
 // `node bench/vote-delay.ts [cubic | cubic-warm | bbr]`. Needs what `bench:compare --bandwidth` needs.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../src/cli/commands/bench/bench-network.ts'
-import type { Frame } from '../src/codec/index.ts'
+import type { Frame } from '../src/core/codec/index.ts'
 import { aNode, stopAll } from '../test/e2e/network-nodes.ts'
-import { aChain } from '../test/unit/network/signed-frames.ts'
+import { aChain } from '../test/unit/node/network/signed-frames.ts'
 import {
   isInOwnNamespace,
   type LinkOptions,

@@ -44,12 +44,12 @@ const settings = [
 const entries = [
   'index.d.ts',
   'client/index.d.ts',
-  'ethereum/index.d.ts',
+  'client/ethereum/index.d.ts',
   'client/consumer/index.d.ts',
   'proofs/index.d.ts',
-  'sealed/index.d.ts',
-  'testing/index.d.ts',
-  'tls/index.d.ts',
+  'client/sealed/index.d.ts',
+  'client/testing/index.d.ts',
+  'client/tls/index.d.ts',
 ]
 
 /** Whether dist/ matches the sources. */

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from './paths.mjs'
 
-const { exampleConfigText, exampleGenesisText } = await import('../src/home/examples.ts')
+const { exampleConfigText, exampleGenesisText } = await import('../src/state/home/examples.ts')
 
 writeFileSync(join(root, 'config', 'config.yaml'), exampleConfigText())
 writeFileSync(join(root, 'config', 'genesis.json'), exampleGenesisText())

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { fileURLToPath } from 'node:url'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
-import { genesisToJson } from '../../src/codec/index.ts'
+import { genesisToJson } from '../../src/core/codec/index.ts'
 import type { PortTo } from '../compare/contender.ts'
 import type { Connection, System } from './system.ts'
 

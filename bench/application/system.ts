@@ -1,5 +1,5 @@
 // A system as a program sees it through its own client library.
-import type { MeasuredProcess } from '../../src/load/index.ts'
+import type { MeasuredProcess } from '../../src/cli/load/index.ts'
 
 export interface System {
   readonly name: string

@@ -1,5 +1,5 @@
 // A background load of large messages, to show how much they delay the measured ones.
-import { randomWorkload, runStage } from '../../src/load/index.ts'
+import { randomWorkload, runStage } from '../../src/cli/load/index.ts'
 
 type Target = Parameters<typeof runStage>[0]
 type StageOptions = Parameters<typeof runStage>[2]

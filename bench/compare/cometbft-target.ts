@@ -1,6 +1,6 @@
 // CometBFT over JSON-RPC: sends transactions in arrays of `broadcast_tx_sync`, and reads blocks by a subscription to
 // one node.
-import { type FinalMessages, headBytes, type SubmitResult } from '../../src/load/index.ts'
+import { type FinalMessages, headBytes, type SubmitResult } from '../../src/cli/load/index.ts'
 import { HttpTarget } from './http-target.ts'
 import { jsonFrom } from './peer-processes.ts'
 

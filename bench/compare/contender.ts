@@ -1,5 +1,5 @@
 // A compared system. It starts afresh for its turn and leaves nothing behind.
-import type { Target } from '../../src/load/index.ts'
+import type { Target } from '../../src/cli/load/index.ts'
 import type { Fault } from './fault.ts'
 
 export type Form = 'single' | 'array'

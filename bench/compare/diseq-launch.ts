@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DiseqTarget } from '../../src/load/index.ts'
+import { DiseqTarget } from '../../src/cli/load/index.ts'
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import { nodeArguments, nodeEnvironment } from '../../src/cli/node-process.ts'
 import type { Contender, Form, JoiningNode, PortTo, RunningContender } from './contender.ts'

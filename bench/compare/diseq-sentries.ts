@@ -2,11 +2,11 @@
 
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import { nodeArguments, nodeEnvironment } from '../../src/cli/node-process.ts'
-import type { NodeConfig } from '../../src/home/config.ts'
-import { makeGenesis } from '../../src/home/genesis.ts'
-import { makeHome } from '../../src/home/home.ts'
-import { type NodeKeys, publicKeysOf, randomKeys, writeKeys } from '../../src/home/keys.ts'
-import { validatorRecordOf } from '../../src/home/validator-record.ts'
+import type { NodeConfig } from '../../src/state/home/config.ts'
+import { makeGenesis } from '../../src/state/home/genesis.ts'
+import { makeHome } from '../../src/state/home/home.ts'
+import { type NodeKeys, publicKeysOf, randomKeys, writeKeys } from '../../src/state/home/keys.ts'
+import { validatorRecordOf } from '../../src/state/home/validator-record.ts'
 import type { PortTo } from './contender.ts'
 import { jsonFrom, type PeerProcesses } from './peer-processes.ts'
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { DiseqTarget } from '../../src/load/index.ts'
+import { DiseqTarget } from '../../src/cli/load/index.ts'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { NodeStatus } from '../../src/client/index.ts'

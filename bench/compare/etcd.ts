@@ -1,7 +1,7 @@
 // etcd: three members with default settings, which sync each write. Messages are puts, or transactions of puts, over
 // the JSON gateway.
 import { request as httpRequest } from 'node:http'
-import { type FinalMessages, headBytes, type SubmitResult } from '../../src/load/index.ts'
+import { type FinalMessages, headBytes, type SubmitResult } from '../../src/cli/load/index.ts'
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import type { Found } from './contender.ts'
 import { HttpTarget } from './http-target.ts'

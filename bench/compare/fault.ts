@@ -1,5 +1,5 @@
 // One faulty validator, the same for every system: the first, which then gets no messages from the load generator.
-import type { MeasuredProcess } from '../../src/load/index.ts'
+import type { MeasuredProcess } from '../../src/cli/load/index.ts'
 import { writeDelayFlags } from './slow-disk.ts'
 
 export type Fault = { readonly kind: 'dead' } | { readonly kind: 'slow'; readonly writeDelayMs: number }

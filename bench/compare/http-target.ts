@@ -5,7 +5,7 @@ import {
   type MeasuredProcess,
   type SubmitResult,
   type Target,
-} from '../../src/load/index.ts'
+} from '../../src/cli/load/index.ts'
 
 export abstract class HttpTarget implements Target {
   abstract readonly name: string

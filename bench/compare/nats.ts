@@ -9,7 +9,7 @@ import {
   type MeasuredProcess,
   type SubmitResult,
   type Target,
-} from '../../src/load/index.ts'
+} from '../../src/cli/load/index.ts'
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import type { Found } from './contender.ts'
 import { NatsConnection } from './nats-connection.ts'

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { MeasuredProcess } from '../../src/load/index.ts'
+import type { MeasuredProcess } from '../../src/cli/load/index.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import { stopProcess } from '../../src/cli/node-process.ts'
 

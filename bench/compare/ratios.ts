@@ -1,5 +1,5 @@
 // Compares pairs: divides DISEQ's figure by the peer's of the same round and load, and takes the median over rounds.
-import type { StageFigures } from '../../src/load/index.ts'
+import type { StageFigures } from '../../src/cli/load/index.ts'
 
 /** Figures of one load on one system in one round. */
 export interface Turn {

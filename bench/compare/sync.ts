@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { usageOf } from '../../src/load/processes.ts'
+import { usageOf } from '../../src/cli/load/processes.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { Syncing } from './contender.ts'
 

@@ -1,11 +1,11 @@
 // Accounts for the flood benchmark, and a comparison of disk growth with their quotas.
 import { statSync, writeFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type AccountsFile, newToken, tokenHashOf } from '../../src/accounts/index.ts'
+import { type AccountsFile, newToken, tokenHashOf } from '../../src/state/accounts/index.ts'
 import type { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
-import { homePaths } from '../../src/home/home-paths.ts'
-import { sizeOfFolder } from '../../src/storage/index.ts'
-import type { PeerId } from '../../src/types/index.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
+import { sizeOfFolder } from '../../src/state/storage/index.ts'
+import type { PeerId } from '../../src/core/types/index.ts'
 
 export const token = newToken()
 const burstBytes = 1_000_000

@@ -18,10 +18,10 @@ import {
   maxRequestedBatches,
   maxRequestedBlocks,
   setOfGenesis,
-} from '../../src/codec/index.ts'
-import { createSigner, sha256Hex, signingInput } from '../../src/crypto/native/index.ts'
-import { validatorsNamespace } from '../../src/sequencing/index.ts'
-import type { BatchId, BlockId, Genesis, Message } from '../../src/types/index.ts'
+} from '../../src/core/codec/index.ts'
+import { createSigner, sha256Hex, signingInput } from '../../src/core/crypto/native/index.ts'
+import { validatorsNamespace } from '../../src/core/sequencing/index.ts'
+import type { BatchId, BlockId, Genesis, Message } from '../../src/core/types/index.ts'
 
 /** A connection to one validator. */
 export interface Link {

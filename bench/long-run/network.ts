@@ -47,9 +47,9 @@ export async function launch(
   eraBlocks: number,
 ): Promise<{ nodes: LaunchedNode[]; diseq: Diseq; settings: string }> {
   const environment = patchedEnvironment([
-    { file: 'codec/limits.ts', from: 'eraBlocksBounds = [', to: 'eraBlocksBounds = [8 || ' },
+    { file: 'core/codec/limits.ts', from: 'eraBlocksBounds = [', to: 'eraBlocksBounds = [8 || ' },
     {
-      file: 'sequencing/history.ts',
+      file: 'core/sequencing/history.ts',
       from: 'pruningDelayBlocks = ',
       to: `pruningDelayBlocks = ${Math.ceil(eraBlocks / 2)} || `,
     },

@@ -3,10 +3,10 @@
 import { randomFillSync } from 'node:crypto'
 import { cpSync, existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { homePaths, makeHome } from '../../src/home/home.ts'
-import { writeKeys } from '../../src/home/keys.ts'
-import { LevelStore, NamespaceIndex } from '../../src/storage/index.ts'
-import { defaultCheckpointRule } from '../../src/trie/index.ts'
+import { homePaths, makeHome } from '../../src/state/home/home.ts'
+import { writeKeys } from '../../src/state/home/keys.ts'
+import { LevelStore, NamespaceIndex } from '../../src/state/storage/index.ts'
+import { defaultCheckpointRule } from '../../src/core/trie/index.ts'
 import { ChainBuilder } from '../../test/support/chain-builder.ts'
 
 const blockMs = 50

@@ -2,8 +2,8 @@
 import { randomFillSync } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { LevelStore, NamespaceIndex, sizeOfFolder } from '../../src/storage/index.ts'
-import { defaultCheckpointRule } from '../../src/trie/index.ts'
+import { LevelStore, NamespaceIndex, sizeOfFolder } from '../../src/state/storage/index.ts'
+import { defaultCheckpointRule } from '../../src/core/trie/index.ts'
 import { ChainBuilder } from '../../test/support/chain-builder.ts'
 
 /** Rates per second. The block rates are those that ../intervals.ts measures. */

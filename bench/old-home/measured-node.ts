@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { usageOf } from '../../src/load/processes.ts'
+import { usageOf } from '../../src/cli/load/processes.ts'
 
 const pollMs = 10
 const timeoutMs = 300_000

@@ -5,9 +5,9 @@ import { randomBytes } from 'node:crypto'
 import { appendFileSync, linkSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { checksumOf } from '../../src/storage/leveldb/crc32c.ts'
-import { compactRange, type Database } from '../../src/storage/leveldb/database.ts'
-import { pathOf } from '../../src/storage/leveldb/inspection.ts'
+import { checksumOf } from '../../src/state/storage/leveldb/crc32c.ts'
+import { compactRange, type Database } from '../../src/state/storage/leveldb/database.ts'
+import { pathOf } from '../../src/state/storage/leveldb/inspection.ts'
 
 const firstNumber = 10_000_000
 /** Below the limit of ext4, even with a backup's and a restore's links. */

@@ -1,9 +1,9 @@
 // Simulates a coalition of leaders that gains by withholding blocks. The beacon of a block is its leader's VRF output,
 // which nobody can choose, but a leader can withhold its block when it dislikes the beacon. Leaders are drawn by the
 // real rule.
-import { leaderOrder } from '../../src/consensus/index.ts'
-import { beaconOf, sha256 } from '../../src/crypto/native/index.ts'
-import type { Hash } from '../../src/types/index.ts'
+import { leaderOrder } from '../../src/core/consensus/index.ts'
+import { beaconOf, sha256 } from '../../src/core/crypto/native/index.ts'
+import type { Hash } from '../../src/core/types/index.ts'
 
 export interface BiasPoint {
   /** Share of the total power. */

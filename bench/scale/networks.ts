@@ -1,7 +1,7 @@
 // Measures one network with round trips between regions. Uses the simulator: real replicas; simulated clock, network
 // and disk. All its checks run meanwhile.
 import { readFileSync } from 'node:fs'
-import { defaultLimits, defaultProtocol } from '../../src/codec/index.ts'
+import { defaultLimits, defaultProtocol } from '../../src/core/codec/index.ts'
 import { type Fault, run, type Scenario, type Submission } from '../../src/simulation/index.ts'
 import { Random } from '../../src/simulation/world/random.ts'
 

@@ -1,11 +1,11 @@
 // Measures how far a leader can change a block's order by its choice of commitments. Validators in twelve regions
 // receive pairs of batches. The real rule orders each pair by all commitments and by quorums of the leader's choice.
-import { sha256 } from '../../src/crypto/native/index.ts'
-import { thresholdsOf } from '../../src/quorum/index.ts'
-import { orderBatches } from '../../src/sequencing/index.ts'
+import { sha256 } from '../../src/core/crypto/native/index.ts'
+import { thresholdsOf } from '../../src/core/quorum/index.ts'
+import { orderBatches } from '../../src/core/sequencing/index.ts'
 import { Random } from '../../src/simulation/world/random.ts'
 import { NetworkConditions } from '../../src/simulation/world/network-conditions.ts'
-import type { BatchId, Hash, PoolCommitment } from '../../src/types/index.ts'
+import type { BatchId, Hash, PoolCommitment } from '../../src/core/types/index.ts'
 
 export interface ChoicePoint {
   readonly validators: number

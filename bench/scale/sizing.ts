@@ -1,5 +1,5 @@
 // A model of one validator's CPU time and traffic, and the runs of real nodes that it was fitted to.
-import { defaultSettings } from '../../src/network/ports.ts'
+import { defaultSettings } from '../../src/node/network/ports.ts'
 
 export interface Load {
   readonly validators: number

@@ -1,5 +1,5 @@
 // Summarizes the rounds of one setup as rows of a Markdown table: the median, and the range where it matters most.
-import type { StageFigures } from '../../src/load/index.ts'
+import type { StageFigures } from '../../src/cli/load/index.ts'
 import { isOwn } from '../compare/contender.ts'
 import type { Turn } from '../compare/ratios.ts'
 import type { SyncFigures } from '../compare/sync.ts'

@@ -9,15 +9,15 @@ const rooms = [
   ['diseq/light', 'client/consumer', 'Follow the chain without trusting any node.'],
   [
     'diseq/sealed',
-    'sealed',
+    'client/sealed',
     'Seal messages until a deadline, and open them ([guide](../guides/sealed-messages.md)).',
   ],
   [
     'diseq/testing',
-    'testing',
+    'client/testing',
     'Start a temporary network for tests, in Node only ([guide](../guides/testing.md)).',
   ],
-  ['diseq/tls', 'tls', 'Present a client certificate, in Node only.'],
+  ['diseq/tls', 'client/tls', 'Present a client certificate, in Node only.'],
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 
@@ -34,7 +34,7 @@ export function clientReference(): string {
     .replace(/-{4,}/g, '---')
   const sections = rooms.map(([name, folder, job]) => {
     const index = sourceOf(`${folder}/index.ts`)
-    const all = folder === 'tls' ? declarationsOf(index) : exportsOf(index)
+    const all = folder === 'client/tls' ? declarationsOf(index) : exportsOf(index)
     const found = [...all.values()]
     const classes = found.filter(({ kind, name }) => kind === 'class' && !name.endsWith('Error'))
     // The other functions of light are those of verify.
@@ -109,7 +109,7 @@ function resultText({ name, comment, base, members }: Declaration): string {
 
 /** Options that `ClientOptions` makes optional. */
 function httpOptions(): Member[] {
-  const { members = [] } = declarationsOf(sourceOf('client/core/options.ts')).get('RequestOptions') ?? {}
+  const { members = [] } = declarationsOf(sourceOf('client/transport/options.ts')).get('RequestOptions') ?? {}
   return members.map((member) => ({ ...member, signature: member.signature.replace(/\??:/, '?:') }))
 }
 

@@ -1,6 +1,6 @@
 // Makes docs/reference/http.md from the OpenAPI document of a node.
 import assert from 'node:assert/strict'
-import { formOfPattern } from '../../src/api/schemas/patterns.ts'
+import { formOfPattern } from '../../src/node/api/schemas/patterns.ts'
 import { capital, cell, notice, sentence } from './text.ts'
 
 interface Schema {

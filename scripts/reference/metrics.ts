@@ -1,6 +1,6 @@
 // Makes docs/reference/metrics.md from the node's own list of metrics.
 import { Registry } from 'prom-client'
-import { makeInstruments } from '../../src/node/metrics/instruments.ts'
+import { makeInstruments } from '../../src/node/process/metrics/instruments.ts'
 import { cell, notice } from './text.ts'
 
 const groups = [

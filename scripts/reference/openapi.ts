@@ -1,6 +1,6 @@
 // The OpenAPI document, which needs no node behind the routes. As a program, this file prints it.
-import { createServer } from '../../src/api/index.ts'
-import { defaultLimits } from '../../src/codec/index.ts'
+import { createServer } from '../../src/node/api/index.ts'
+import { defaultLimits } from '../../src/core/codec/index.ts'
 
 export async function openApiDocument(): Promise<unknown> {
   const nothing = () => undefined

@@ -4,7 +4,7 @@ import { stringify } from 'yaml'
 import { shownCommands } from '../../src/cli/command.ts'
 import { exitCodes } from '../../src/cli/errors.ts'
 import { makeProgram } from '../../src/cli/program.ts'
-import { environmentNameOf, flagNameOf, optionKeys, optionOf } from '../../src/home/config.ts'
+import { environmentNameOf, flagNameOf, optionKeys, optionOf } from '../../src/state/home/config.ts'
 import { capital, cell, notice } from './text.ts'
 
 /** docs/reference/cli.md */

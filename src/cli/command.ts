@@ -1,8 +1,8 @@
 // Code shared by all commands: the command context, common options and option parsers.
 import { existsSync } from 'node:fs'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
-import { defaultDeltaMs, deltaMsBounds } from '../home/genesis.ts'
-import { parseDateOrTime, parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts'
+import { defaultDeltaMs, deltaMsBounds } from '../state/home/genesis.ts'
+import { parseDateOrTime, parseTime, plainHex, plainValue, withHomeFolder } from '../state/home/text.ts'
 import { takeCredentials } from './credentials.ts'
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'

@@ -7,8 +7,8 @@ import {
   type OptionKey,
   optionKeys,
   optionOf,
-} from '../home/config.ts'
-import { type HostPort, hostPort } from '../home/option-types.ts'
+} from '../state/home/config.ts'
+import { type HostPort, hostPort } from '../state/home/option-types.ts'
 
 /** Adds a flag for each of these options. Values stay strings, because the config loader validates them. */
 export function addConfigFlags(command: Command, keys: readonly OptionKey[] = optionKeys): void {

@@ -9,11 +9,11 @@ import {
   prefixOf,
   withCredentials,
   withoutCredentials,
-} from '../client/core/credentials.ts'
-import { FailureReports } from '../client/core/reports.ts'
-import { parseTokenFile } from '../client/core/token-file.ts'
-import { homePaths } from '../home/home-paths.ts'
-import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
+} from '../client/transport/credentials.ts'
+import { FailureReports } from '../client/transport/reports.ts'
+import { parseTokenFile } from '../client/transport/token-file.ts'
+import { homePaths } from '../state/home/home-paths.ts'
+import { isThere, plainValue, readFile, readTextFile } from '../state/home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
 import type { Terminal } from './terminal.ts'
@@ -208,7 +208,7 @@ function readTokenFile(path: string): ReadonlyMap<string, string> {
 }
 
 async function certificateFetch(certFile: string, keyFile: string): Promise<typeof fetch> {
-  const { fetchWithCertificate } = await import('../tls/index.ts')
+  const { fetchWithCertificate } = await import('../client/tls/index.ts')
   const pem = { cert: readFile(certFile), key: readFile(keyFile) }
   try {
     return fetchWithCertificate(pem)

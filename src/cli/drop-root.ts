@@ -1,6 +1,6 @@
 // Decides with whose rights a command runs when root uses the home of another user, who may have planted symlinks there.
 //
-// Root begins by reading only what that user could (storage/owner-reads.ts), and the files that the command line names. A
+// Root begins by reading only what that user could (state/storage/owner-reads.ts), and the files that the command line names. A
 // command that works on the home then becomes its owner, once and for good. Root never writes where the owner can interfere.
 import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -15,11 +15,11 @@ import {
   requireReachable,
   reserveHome,
   restrictRoot,
-} from '../home/owner.ts'
-import { canReplacePath, requireRootsPath } from '../home/root-paths.ts'
-import { holdFile, plainValue, withHomeFolder } from '../home/text.ts'
-import { become, isRestricted } from '../storage/owner-reads.ts'
-import { behindLinks } from '../storage/whole-file.ts'
+} from '../state/home/owner.ts'
+import { canReplacePath, requireRootsPath } from '../state/home/root-paths.ts'
+import { holdFile, plainValue, withHomeFolder } from '../state/home/text.ts'
+import { become, isRestricted } from '../state/storage/owner-reads.ts'
+import { behindLinks } from '../state/storage/whole-file.ts'
 import { assert } from '../util/assert.ts'
 import { quietly } from '../util/quietly.ts'
 import { folder, hasDefaultNode } from './command.ts'
@@ -39,7 +39,7 @@ const outputsOf: Readonly<Record<string, readonly string[]>> = {
   import: ['file', 'state'],
 }
 
-/** These work on root's files too. They drop root themselves, or leave the home to a child (home/owner-process.ts). */
+/** These work on root's files too. They drop root themselves, or leave the home to a child (state/home/owner-process.ts). */
 const mixedCommands = ['accounts', 'backup', 'debug', 'move', 'restore', 'signing']
 
 interface Pending {

@@ -1,10 +1,10 @@
 // Error messages and exit codes of commands. Each message is one line that says what went wrong, where, and what to
 // do.
-import { CredentialsDropped } from '../client/core/errors.ts'
+import { CredentialsDropped } from '../client/transport/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
-import { HomeError } from '../home/home.ts'
-import { hasOwnersRights } from '../storage/owner-reads.ts'
+import { HomeError } from '../state/home/home.ts'
+import { hasOwnersRights } from '../state/storage/owner-reads.ts'
 import { lowPortRefusal } from '../util/errors.ts'
 
 /** Incorrect usage: exit code 2. */

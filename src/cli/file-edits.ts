@@ -2,8 +2,8 @@
 import { chmodSync, lchownSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { homePaths } from '../home/home-paths.ts'
-import { behindLinks, replaceFileSync } from '../storage/whole-file.ts'
+import { homePaths } from '../state/home/home-paths.ts'
+import { behindLinks, replaceFileSync } from '../state/storage/whole-file.ts'
 import { quietly } from '../util/quietly.ts'
 import { Failure } from './errors.ts'
 

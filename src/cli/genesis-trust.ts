@@ -1,5 +1,5 @@
 // Loads the user's trust root: the genesis file and any later validator set changes.
-import { readSentFile } from '../home/sent-json.ts'
+import { readSentFile } from '../state/home/sent-json.ts'
 import {
   checkpointType,
   type Trust,

@@ -5,9 +5,9 @@ export async function loadLateModules(command: string): Promise<void> {
   await Promise.all([
     import('./commands/follow/position-lock.ts'),
     import('./unready-notes.ts'),
-    import('../check/check.ts'),
-    import('../check/inspect.ts'),
-    import('../node/accounts/stored-access.ts'),
+    import('../node/check/check.ts'),
+    import('../node/check/inspect.ts'),
+    import('../node/process/accounts/stored-access.ts'),
   ])
   if (['start', 'signer'].includes(command)) await loadServers()
   // Node.js looks for the file of an import even if it has loaded that module already.
@@ -21,12 +21,12 @@ export async function loadLateModules(command: string): Promise<void> {
 
 async function loadServers(): Promise<void> {
   const [{ preloadFiles }] = await Promise.all([
-    import('../node/servers.ts'),
-    import('../node/node.ts'),
-    import('../node/settings/network-guards.ts'),
-    import('../node/history/restarts.ts'),
-    import('../node/slow-start.ts'),
-    import('../node/signing/signer-process.ts'),
+    import('../node/process/servers.ts'),
+    import('../node/process/node.ts'),
+    import('../node/process/settings/network-guards.ts'),
+    import('../node/process/history/restarts.ts'),
+    import('../node/process/slow-start.ts'),
+    import('../node/process/signing/signer-process.ts'),
   ])
   preloadFiles()
 }

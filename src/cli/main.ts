@@ -34,7 +34,7 @@ if (Number.parseInt(process.versions.node, 10) < neededMajor) {
 /** A process of the systemd service reads its settings file itself, because systemd skips what it cannot parse. */
 async function refusalOfServiceSettings(): Promise<string | undefined> {
   if (process.env.CREDENTIALS_DIRECTORY === undefined) return undefined
-  const { loadServiceVariables } = await import('../systemd/environment-file.ts')
+  const { loadServiceVariables } = await import('./systemd/environment-file.ts')
   try {
     loadServiceVariables(process.env)
     return undefined

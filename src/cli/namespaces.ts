@@ -1,6 +1,6 @@
 // The options `--namespace` and `--namespaces` of the commands that read messages.
 import { Option } from 'commander'
-import { patternOf, unescapePatterns } from '../client/core/names.ts'
+import { patternOf, unescapePatterns } from '../client/transport/names.ts'
 import { maxPatterns, parseSelection } from '../proofs/selection.ts'
 import { UsageError } from './errors.ts'
 import { formatText } from './format.ts'

@@ -1,7 +1,7 @@
 // The options of `testnet` and `devnet`.
 import type { Command } from 'commander'
-import type { TestnetOptions } from '../home/testnet.ts'
-import { defaultProtocol, protocolNumber } from '../membership/parameters.ts'
+import type { TestnetOptions } from '../state/home/testnet.ts'
+import { defaultProtocol, protocolNumber } from '../state/membership/parameters.ts'
 import { type CommonOptions, deltaOption, faultModelOption, integerOption } from './command.ts'
 
 export interface NetworkFlags extends CommonOptions, Partial<TestnetOptions> {

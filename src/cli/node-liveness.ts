@@ -1,8 +1,8 @@
 // Finds out whether a home's node is running, even if it has stalled. A node that was killed leaves its node.pid behind.
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { homePaths } from '../home/home-paths.ts'
-import { isThere, readTextFile } from '../home/text.ts'
+import { homePaths } from '../state/home/home-paths.ts'
+import { isThere, readTextFile } from '../state/home/text.ts'
 import { errorCode } from '../util/errors.ts'
 import { addressOfHome } from './home-node.ts'
 

@@ -1,6 +1,6 @@
 // Parses `--set NAME=N`, with which `genesis` and `validators propose` set the chain's parameters.
 import { InvalidArgumentError } from 'commander'
-import type { ParameterSetting } from '../membership/parameters.ts'
+import type { ParameterSetting } from '../state/membership/parameters.ts'
 
 export function addParameter(
   text: string,

@@ -1,10 +1,10 @@
 // Edits the allowlist and denylist of config.yaml, and keeps its other lines.
 import { isDeepStrictEqual } from 'node:util'
-import { splitEntry } from '../accounts/index.ts'
-import { readConfigFile } from '../home/config.ts'
-import { homePaths } from '../home/home-paths.ts'
-import { isConfigFileLost } from '../home/running-settings.ts'
-import { isThere, readTextFile } from '../home/text.ts'
+import { splitEntry } from '../state/accounts/index.ts'
+import { readConfigFile } from '../state/home/config.ts'
+import { homePaths } from '../state/home/home-paths.ts'
+import { isConfigFileLost } from '../state/home/running-settings.ts'
+import { isThere, readTextFile } from '../state/home/text.ts'
 import { Failure } from './errors.ts'
 import { rewrite, whileLocked } from './file-edits.ts'
 

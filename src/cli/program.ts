@@ -1,8 +1,8 @@
 // The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
-import { refuseRehearsal } from '../home/backup/rehearsal.ts'
-import { refuseHalfRestored } from '../home/backup/unfinished-restore.ts'
-import { softwareVersion } from '../node/version.ts'
+import { refuseRehearsal } from '../state/home/backup/rehearsal.ts'
+import { refuseHalfRestored } from '../state/home/backup/unfinished-restore.ts'
+import { softwareVersion } from '../node/process/version.ts'
 import { type Context, defaultNode, hasDefaultNode } from './command.ts'
 import {
   addCredentialOptions,

@@ -2,7 +2,7 @@
 import type { Option } from 'commander'
 import { knownBlockOf } from '../client/consumer/cursor.ts'
 import { anchorOf, provenLatest } from '../client/consumer/heights.ts'
-import { type CallContext, callContextOf } from '../client/core/options.ts'
+import { type CallContext, callContextOf } from '../client/transport/options.ts'
 import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
 import { ClientError, type ClientOptions } from '../client/index.ts'
 import type { Trust } from '../proofs/index.ts'

@@ -1,7 +1,7 @@
 // What `diseq send` and `diseq open` share for sealed messages: the trust root, and the seller's announcement.
-import { nativeCrypto } from '../home/senders.ts'
+import { nativeCrypto } from '../state/home/senders.ts'
 import type { Trust } from '../proofs/index.ts'
-import { type Announcement, type SealedReaderOptions, findAnnouncement } from '../sealed/index.ts'
+import { type Announcement, type SealedReaderOptions, findAnnouncement } from '../client/sealed/index.ts'
 import { hashOf } from './command.ts'
 import { Failure, UsageError } from './errors.ts'
 import { formatText, plural } from './format.ts'

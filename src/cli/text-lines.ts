@@ -1,5 +1,5 @@
 // Reads standard input or a file line by line, as it arrives.
-import { decodeText, encodingOf, firstBadLine, notTextReason } from '../home/text.ts'
+import { decodeText, encodingOf, firstBadLine, notTextReason } from '../state/home/text.ts'
 import { UsageError } from './errors.ts'
 
 export interface Line {

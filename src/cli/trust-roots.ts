@@ -1,9 +1,9 @@
 // What a reading command verifies against: `--genesis`, or else the genesis file of its home.
 import { accessSync, constants } from 'node:fs'
 import { Option } from 'commander'
-import { homePaths } from '../home/home-paths.ts'
-import { nativeCrypto } from '../home/senders.ts'
-import { isThere } from '../home/text.ts'
+import { homePaths } from '../state/home/home-paths.ts'
+import { nativeCrypto } from '../state/home/senders.ts'
+import { isThere } from '../state/home/text.ts'
 import type { Trust } from '../proofs/index.ts'
 import { folder } from './command.ts'
 import { readCheckpointTrust, readTrust } from './genesis-trust.ts'

@@ -2,7 +2,7 @@
 // option. The parser would report a misleading error for these, or create a directory named `~`.
 import type { Command, CommanderError, Option } from 'commander'
 import { suggestion } from '../util/spelling.ts'
-import { withHomeFolder } from '../home/text.ts'
+import { withHomeFolder } from '../state/home/text.ts'
 import { shellWord } from './format.ts'
 
 interface Word {

@@ -8,8 +8,8 @@ export type {
   NamespaceList,
   RangeAttestationsReply,
   Usage,
-} from '../types/index.ts'
-export { fromBase64, toBase64 } from '../codec/index.ts'
+} from '../core/types/index.ts'
+export { fromBase64, toBase64 } from '../core/codec/index.ts'
 export {
   Client,
   type ClientOptions,
@@ -17,11 +17,11 @@ export {
   maxMessagesPerRequest,
   type SendOptions,
 } from './client.ts'
-export type { NodeAddress } from './core/credentials.ts'
-export type { Cancellable } from './core/retries.ts'
+export type { NodeAddress } from './transport/credentials.ts'
+export type { Cancellable } from './transport/retries.ts'
 export type { WaitOptions } from './writing/wait.ts'
-export type { TokenSource } from './core/rotating-token.ts'
-export { ClientError, type ClientErrorCode, isDenied, isPruned } from './core/errors.ts'
+export type { TokenSource } from './transport/rotating-token.ts'
+export { ClientError, type ClientErrorCode, isDenied, isPruned } from './transport/errors.ts'
 export type { Answer } from './verifying/fetch-proof.ts'
 export { type ProvenGroup, verifyGroup } from './verifying/group.ts'
 export type {

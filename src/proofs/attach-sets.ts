@@ -1,8 +1,8 @@
 // Attaches to a proof the validator set links needed to verify it from the genesis file alone. Not part of
 // `diseq/verify`.
-import { decodeHeader, hexToBytes } from '../codec/index.ts'
-import { checkAbsence, readAbsenceProofValue } from '../trie/verify.ts'
-import type { Header, Height } from '../types/index.ts'
+import { decodeHeader, hexToBytes } from '../core/codec/index.ts'
+import { checkAbsence, readAbsenceProofValue } from '../core/trie/verify.ts'
+import type { Header, Height } from '../core/types/index.ts'
 import { maxCarriedLinks, type SetLinkJson } from './formats.ts'
 import { base64Of } from './json.ts'
 import { verdictOf } from './refusals.ts'

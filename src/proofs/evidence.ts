@@ -1,8 +1,8 @@
 // Verifies equivocation evidence offline, from any source: two conflicting statements signed by one validator.
-import { decodeEvidence } from '../codec/index.ts'
-import { signingInput } from '../crypto/domain.ts'
-import { type Conflict, checkEvidence } from '../sequencing/evidence.ts'
-import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
+import { decodeEvidence } from '../core/codec/index.ts'
+import { signingInput } from '../core/crypto/domain.ts'
+import { type Conflict, checkEvidence } from '../core/sequencing/evidence.ts'
+import type { Evidence, Height, ValidatorIndex } from '../core/types/index.ts'
 import { proofTypes } from './formats.ts'
 import { base64Of, fieldsOf } from './json.ts'
 import { ensure } from './refusals.ts'

@@ -1,8 +1,8 @@
 // Verifies headers and their finalizations, the part common to all proofs.
-import { decodeCertificate, encodeVoteBody } from '../codec/index.ts'
-import { signingInput } from '../crypto/domain.ts'
-import { isQuorum, powerOf } from '../quorum/index.ts'
-import type { Finalization, Height, TimeMs, ValidatorIndex, ValidatorSet, View } from '../types/index.ts'
+import { decodeCertificate, encodeVoteBody } from '../core/codec/index.ts'
+import { signingInput } from '../core/crypto/domain.ts'
+import { isQuorum, powerOf } from '../core/quorum/index.ts'
+import type { Finalization, Height, TimeMs, ValidatorIndex, ValidatorSet, View } from '../core/types/index.ts'
 import { requireCheckpoint, requireChild, trustedBlockOf, untiedOf } from './anchor.ts'
 import { decodedHeader, type ProvenHeader } from './header.ts'
 import { base64Of, fieldsOf, listOf } from './json.ts'

@@ -1,7 +1,7 @@
 // Verifies finality proofs, which prove a message's position from the genesis file alone.
-import { decodeMessage, decodingLimits } from '../codec/index.ts'
-import { verifySequencePath } from '../sequencing/roots.ts'
-import type { Hash, MessageId, ReceivedMessage } from '../types/index.ts'
+import { decodeMessage, decodingLimits } from '../core/codec/index.ts'
+import { verifySequencePath } from '../core/sequencing/roots.ts'
+import type { Hash, MessageId, ReceivedMessage } from '../core/types/index.ts'
 import { idOfEncoded } from './hashes.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'

@@ -1,6 +1,6 @@
 // The JSON formats of proofs, as nodes write them and verifiers read them. docs/reference/proofs.md specifies them for other
 // languages. Fixed-length values (hashes, keys, signatures) are lower-case hex; all other bytes are base64.
-import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
+import type { AbsenceProof, MerkleProof } from '../core/trie/verify.ts'
 
 export const proofTypes = {
   finality: 'diseq/1/finality-proof',

@@ -1,8 +1,8 @@
 // The hashes that a verifier computes for every message, by the fastest means that its trusted state allows.
 import { merkleRootOfIds, sha256 as builtInSha256, sha256Hex } from '#crypto'
-import { bytesToHex } from '../codec/index.ts'
-import { namespaceRoot, sequenceRoot } from '../sequencing/roots.ts'
-import type { Hash, MessageId } from '../types/index.ts'
+import { bytesToHex } from '../core/codec/index.ts'
+import { namespaceRoot, sequenceRoot } from '../core/sequencing/roots.ts'
+import type { Hash, MessageId } from '../core/types/index.ts'
 import type { Trust } from './trust.ts'
 
 type Hasher = Pick<Trust, 'sha256'>

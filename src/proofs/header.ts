@@ -1,6 +1,6 @@
 // Decodes the headers in proofs.
-import { bytesToHex, decodeHeader, maxHeaderBytes } from '../codec/index.ts'
-import type { BlockId, Header } from '../types/index.ts'
+import { bytesToHex, decodeHeader, maxHeaderBytes } from '../core/codec/index.ts'
+import type { BlockId, Header } from '../core/types/index.ts'
 import { base64Of } from './json.ts'
 import { ensure } from './refusals.ts'
 import type { Trust } from './trust.ts'

@@ -1,6 +1,6 @@
 // Verifies header chains, which continue from a trusted block, and fork proofs, which show two conflicting final
 // headers.
-import type { ValidatorIndex } from '../types/index.ts'
+import type { ValidatorIndex } from '../core/types/index.ts'
 import {
   requireRange,
   type FinalBlockHeader,

@@ -1,6 +1,6 @@
 // Strict parsing of proof JSON: exactly the known fields, no coercion, and a limit on everything. Ambiguous input
 // could prove two different things.
-import { fromCanonicalBase64, isBytes, isHexOf, parseStrictJson } from '../codec/index.ts'
+import { fromCanonicalBase64, isBytes, isHexOf, parseStrictJson } from '../core/codec/index.ts'
 import { ensure } from './refusals.ts'
 
 /** Maximum length of a proof's text. The largest proof is a range of full blocks; nodes send less at a time. */

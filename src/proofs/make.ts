@@ -8,18 +8,18 @@ import {
   messageToBase64,
   type Sha256,
   toBase64,
-} from '../codec/index.ts'
-import { MerkleTree } from '../sequencing/merkle-tree.ts'
+} from '../core/codec/index.ts'
+import { MerkleTree } from '../core/sequencing/merkle-tree.ts'
 import {
   compareNamespaces,
   encodeNamespaceLeaf,
   type NamespaceLeaf,
   namespaceLeaves,
   rootOfPairs,
-} from '../sequencing/roots.ts'
-import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../sequencing/spans.ts'
-import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
-import type { Finalization, Hash, Header, Height, SequencedMessage, SetLink, TimeMs } from '../types/index.ts'
+} from '../core/sequencing/roots.ts'
+import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../core/sequencing/spans.ts'
+import type { AbsenceProof, MerkleProof } from '../core/trie/verify.ts'
+import type { Finalization, Hash, Header, Height, SequencedMessage, SetLink, TimeMs } from '../core/types/index.ts'
 import { mapInSteps, type Steps } from '../util/steps.ts'
 import {
   type FinalHeaderJson,

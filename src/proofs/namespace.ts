@@ -2,10 +2,10 @@
 // absence proof for each block that has none. A leaf of the namespaces tree commits to the count and root of its
 // messages, which proves completeness. Leaves are sorted by name, so a name between two adjacent leaves is not in the
 // block.
-import { hexToBytes } from '../codec/index.ts'
-import { verifyMerkleRange } from '../sequencing/merkle.ts'
-import { compareNamespaces, encodeNamespaceLeaf } from '../sequencing/roots.ts'
-import type { Hash, Header, ReceivedMessage, MessageId } from '../types/index.ts'
+import { hexToBytes } from '../core/codec/index.ts'
+import { verifyMerkleRange } from '../core/sequencing/merkle.ts'
+import { compareNamespaces, encodeNamespaceLeaf } from '../core/sequencing/roots.ts'
+import type { Hash, Header, ReceivedMessage, MessageId } from '../core/types/index.ts'
 import {
   requireRange,
   type FinalBlockHeader,

@@ -1,7 +1,7 @@
 // Verifies the positions of several messages in one block, by their ids (`POST /v1/messages/proofs`).
-import { hexToBytes, isHexOf } from '../codec/index.ts'
-import { verifyMerkleLeaves } from '../sequencing/merkle.ts'
-import type { Height } from '../types/index.ts'
+import { hexToBytes, isHexOf } from '../core/codec/index.ts'
+import { verifyMerkleLeaves } from '../core/sequencing/merkle.ts'
+import type { Height } from '../core/types/index.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { maxPath } from './finality.ts'

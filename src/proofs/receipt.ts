@@ -1,8 +1,8 @@
 // Receipts: a node's signed promise that it has accepted messages. A receipt binds the node before they are final.
-import { ByteWriter, hexToBytes } from '../codec/index.ts'
-import { signingInput } from '../crypto/domain.ts'
-import { isValidPublicKey } from '../crypto/portable/index.ts'
-import type { Height, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../types/index.ts'
+import { ByteWriter, hexToBytes } from '../core/codec/index.ts'
+import { signingInput } from '../core/crypto/domain.ts'
+import { isValidPublicKey } from '../core/crypto/portable/index.ts'
+import type { Height, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../core/types/index.ts'
 import { verdictOn } from './carried-sets.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf, hexOf, integerOf, listOf } from './json.ts'

@@ -1,7 +1,7 @@
 // Verifies selection proofs: all messages of the namespaces that match some patterns, in the chain's order. For each
 // pattern, a step shows a run of consecutive leaves that reaches from before the first match to after the last. So it
 // cannot leave out a namespace, not even one that the reader has never heard of.
-import type { Header } from '../types/index.ts'
+import type { Header } from '../core/types/index.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type RangeClaim, requireRange } from './final-header.ts'
 import { pathOf } from './finality.ts'

@@ -1,7 +1,7 @@
 // A selection of namespaces: names, and patterns such as `orders/*` (protocol NS11). Trees of namespaces are sorted by
 // name, so the leaves that match a pattern are consecutive.
-import { maxNamespaceBytes } from '../codec/index.ts'
-import { compareNamespaces } from '../sequencing/roots.ts'
+import { maxNamespaceBytes } from '../core/codec/index.ts'
+import { compareNamespaces } from '../core/sequencing/roots.ts'
 
 /** One name, or every name that starts with `stem`. */
 export interface Pattern {

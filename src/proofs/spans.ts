@@ -1,8 +1,8 @@
 // Verifies span proofs: namespace proofs that may jump over blocks. The header after a jump commits to the id of the
 // jump's own header and to a table of the blocks between them. The namespace's row in that table is a digest of all its
 // messages there.
-import { blockDigest, foldDigest, spanLeaf, spanLengths } from '../sequencing/spans.ts'
-import type { Hash, Header, Height, TimeMs } from '../types/index.ts'
+import { blockDigest, foldDigest, spanLeaf, spanLengths } from '../core/sequencing/spans.ts'
+import type { Hash, Header, Height, TimeMs } from '../core/types/index.ts'
 import { requireChild, requireJump, trustedBlockOf } from './anchor.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, type RangeClaim, requireRange } from './final-header.ts'

@@ -1,7 +1,7 @@
-// Verifies that data is present in or absent from the trie after a block. `trie/verify.ts` checks the paths; this file
+// Verifies that data is present in or absent from the trie after a block. `core/trie/verify.ts` checks the paths; this file
 // binds their root to a final header.
-import { bytesToHex, requireBytes, hexToBytes } from '../codec/index.ts'
-import { eraStart } from '../sequencing/eras.ts'
+import { bytesToHex, requireBytes, hexToBytes } from '../core/codec/index.ts'
+import { eraStart } from '../core/sequencing/eras.ts'
 import {
   checkAbsence,
   checkInclusion,
@@ -10,8 +10,8 @@ import {
   type ProvenTries,
   readAbsenceProofValue,
   readProofValue,
-} from '../trie/verify.ts'
-import type { Hash, Height } from '../types/index.ts'
+} from '../core/trie/verify.ts'
+import type { Hash, Height } from '../core/types/index.ts'
 import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { proofTypes } from './formats.ts'

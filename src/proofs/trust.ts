@@ -7,10 +7,10 @@ import {
   parseGenesis,
   type Sha256,
   setOfGenesis,
-} from '../codec/index.ts'
-import { isValidPublicKey, isValidVrfKey, type SignedBytes } from '../crypto/portable/index.ts'
-import { type Thresholds, thresholdsOf } from '../quorum/index.ts'
-import type { BlockId, Genesis, Hash, Height, TimeMs, ValidatorSet } from '../types/index.ts'
+} from '../core/codec/index.ts'
+import { isValidPublicKey, isValidVrfKey, type SignedBytes } from '../core/crypto/portable/index.ts'
+import { type Thresholds, thresholdsOf } from '../core/quorum/index.ts'
+import type { BlockId, Genesis, Hash, Height, TimeMs, ValidatorSet } from '../core/types/index.ts'
 
 /** A validator set and the height at which it takes effect. */
 export interface TrustedSet {

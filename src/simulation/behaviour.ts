@@ -1,9 +1,9 @@
 // The interface of simulated Byzantine behaviors. A Byzantine validator runs the real replica, signs without
 // double-sign protection, and tampers with the replica's input and output. Each behavior is one file in byzantine/,
 // and a validator may combine several.
-import type { Frame, PeerStatus, RequestName } from '../codec/index.ts'
-import type { ChainReplica } from '../replica/index.ts'
-import type { Genesis, Hash, SetLink, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
+import type { Frame, PeerStatus, RequestName } from '../core/codec/index.ts'
+import type { ChainReplica } from '../node/replica/index.ts'
+import type { Genesis, Hash, SetLink, SignedKind, TimeMs, ValidatorIndex } from '../core/types/index.ts'
 import type { Random } from './world/random.ts'
 import type { ReplyPace } from './world/reply-pieces.ts'
 

@@ -1,7 +1,7 @@
 // Composes a node's Byzantine behaviors into a pipeline, in which each transforms the previous one's output. A node
 // with none is honest.
-import type { Answers, Frame, PeerStatus, RequestName } from '../codec/index.ts'
-import type { ChainReplica } from '../replica/index.ts'
+import type { Answers, Frame, PeerStatus, RequestName } from '../core/codec/index.ts'
+import type { ChainReplica } from '../node/replica/index.ts'
 import type { Behaviour } from './behaviour.ts'
 import type { ReplyPace } from './world/reply-pieces.ts'
 import { listOf } from './world/wire.ts'

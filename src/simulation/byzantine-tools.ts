@@ -1,8 +1,8 @@
 // Builds the tools of a Byzantine behavior for a run: access to its own node and keys, and links that carry arbitrary
 // bytes.
-import { encodeFrame } from '../codec/index.ts'
-import { signingInput } from '../crypto/native/index.ts'
-import type { PeerId } from '../types/index.ts'
+import { encodeFrame } from '../core/codec/index.ts'
+import { signingInput } from '../core/crypto/native/index.ts'
+import type { PeerId } from '../core/types/index.ts'
 import type { ByzantineTools } from './behaviour.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'

@@ -2,9 +2,9 @@
 // the maximum lifetime, drives the chain forward with filler messages, and resends it for the last block that could
 // include it. The chain must include it only once. It first tries a lifetime one block longer, which every node must
 // reject.
-import { decodeBatch, encodeBatchBody, encodeFrame } from '../codec/index.ts'
-import { sha256, signingInput } from '../crypto/native/index.ts'
-import type { Height, Message } from '../types/index.ts'
+import { decodeBatch, encodeBatchBody, encodeFrame } from '../core/codec/index.ts'
+import { sha256, signingInput } from '../core/crypto/native/index.ts'
+import type { Height, Message } from '../core/types/index.ts'
 import type { Report } from './checks/context.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'

@@ -1,6 +1,6 @@
 // Chooses a run's faulty nodes, always within the fault model. Byzantine validators have at most power l. Together
 // with nodes that are permanently down or have lost their disk or record, they have at most power f.
-import type { FaultModel } from '../types/index.ts'
+import type { FaultModel } from '../core/types/index.ts'
 import { thresholdsOfModel } from './checks/context.ts'
 import type { Random } from './world/random.ts'
 

@@ -1,8 +1,8 @@
 // Fault injection: starts and ends a scenario's faults, and tracks the nodes that count as Byzantine because of disk
 // damage.
 import { isDeepStrictEqual } from 'node:util'
-import { allOf, metaKeys } from '../storage/index.ts'
-import type { Checkpoint } from '../types/index.ts'
+import { allOf, metaKeys } from '../state/storage/index.ts'
+import type { Checkpoint } from '../core/types/index.ts'
 import type { Report } from './checks/context.ts'
 import { flipAndRead } from './flipped-bit.ts'
 import type { SimulatedNode } from './node.ts'

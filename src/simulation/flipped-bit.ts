@@ -1,7 +1,7 @@
 // Simulates bit rot: flips one bit of a stored block while its node runs, then reads the block. The result must be
 // unchanged, as far as pruning has not removed it meanwhile.
-import { allOf, type ChainStore, heightOfKey } from '../storage/index.ts'
-import type { Height } from '../types/index.ts'
+import { allOf, type ChainStore, heightOfKey } from '../state/storage/index.ts'
+import type { Height } from '../core/types/index.ts'
 import type { Report } from './checks/context.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Random } from './world/random.ts'

@@ -1,8 +1,8 @@
 // Generates a scenario from a seed: the network's size and settings, its Byzantine validators, and the submitted
 // messages. fault-schedule.ts chooses the faults, and fault-budget.ts the nodes that may be faulty.
-import { defaultLimits, defaultProtocol, protocolNumber } from '../codec/index.ts'
-import { takesRequests } from '../sequencing/index.ts'
-import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
+import { defaultLimits, defaultProtocol, protocolNumber } from '../core/codec/index.ts'
+import { takesRequests } from '../core/sequencing/index.ts'
+import type { FaultModel, Message, ProtocolLimits } from '../core/types/index.ts'
 import { withBlockIntervals } from './block-intervals.ts'
 import {
   behaviourNames,

@@ -1,7 +1,7 @@
 // Builds the genesis file and peer ids of a simulated network.
-import { peerIdOf, withHashes } from '../codec/index.ts'
-import { sha256 } from '../crypto/native/index.ts'
-import type { Genesis, PeerId, TimeMs } from '../types/index.ts'
+import { peerIdOf, withHashes } from '../core/codec/index.ts'
+import { sha256 } from '../core/crypto/native/index.ts'
+import type { Genesis, PeerId, TimeMs } from '../core/types/index.ts'
 import type { Scenario } from './scenario.ts'
 import { identityOf } from './schemes.ts'
 

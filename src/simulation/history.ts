@@ -1,10 +1,10 @@
 // State sync, pruning and database repair for a simulated node, using the same components as a real one. With
 // `history: eras`, it joins at the latest era when far behind, and prunes older eras. A damaged database is rebuilt
 // from its own blocks.
-import { type AnySigning, LastResort, StateSync, Pruning, type ChainReplica } from '../replica/index.ts'
-import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
-import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
-import type { Checkpoint, Genesis } from '../types/index.ts'
+import { type AnySigning, LastResort, StateSync, Pruning, type ChainReplica } from '../node/replica/index.ts'
+import type { Clock, Log, Transport, Verifier } from '../node/replica/ports.ts'
+import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../state/storage/index.ts'
+import type { Checkpoint, Genesis } from '../core/types/index.ts'
 import { type DiskImage, type DiskOptions, SimulatedDisk } from './world/disk.ts'
 
 /** Poll often: simulated chains are so short that block sync would otherwise finish first. */

@@ -1,20 +1,20 @@
 // A simulated node: a machine with a disk, signing record and clock, and the process that runs on it. It can crash at
 // any point and restart from its disk.
 
-import type { RequestName } from '../codec/index.ts'
-import { protocolNumber } from '../codec/index.ts'
-import { type SigningKind, signingInput } from '../crypto/native/index.ts'
-import type { References } from '../network/inbound.ts'
-import type { AnySigning, ChainReplica, Submission } from '../replica/index.ts'
+import type { RequestName } from '../core/codec/index.ts'
+import { protocolNumber } from '../core/codec/index.ts'
+import { type SigningKind, signingInput } from '../core/crypto/native/index.ts'
+import type { References } from '../node/network/inbound.ts'
+import type { AnySigning, ChainReplica, Submission } from '../node/replica/index.ts'
 import {
   type ChainStore,
   readRecord,
   readSigningNumber,
   SigningRecord,
   StorageError,
-} from '../storage/index.ts'
-import { TrieError } from '../trie/index.ts'
-import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
+} from '../state/storage/index.ts'
+import { TrieError } from '../core/trie/index.ts'
+import type { Message, PeerId, SignedKind, ValidatorIndex } from '../core/types/index.ts'
 import { errorMessage } from '../util/errors.ts'
 import { Behaviours } from './behaviours.ts'
 import { nodeOfPeerId } from './genesis.ts'

@@ -1,7 +1,7 @@
 // Generates a run's changes of validators and limits. Byzantine and permanently failed validators stay within the
 // fault model in every set, not just the first.
-import { highestLimits, limitNames } from '../codec/index.ts'
-import type { FaultModel, ProtocolLimits } from '../types/index.ts'
+import { highestLimits, limitNames } from '../core/codec/index.ts'
+import type { FaultModel, ProtocolLimits } from '../core/types/index.ts'
 import { thresholdsOfModel } from './checks/context.ts'
 import type { PlannedChange } from './scenario.ts'
 import type { Random } from './world/random.ts'

@@ -1,10 +1,10 @@
 // One incarnation of a simulated node, from start to crash: the real replica on its machine's disk and a simulated
 // transport. After the crash, its pending work never resumes and it receives nothing.
-import { decodingLimits, type Frame, type VerifiedFrame } from '../codec/index.ts'
-import { signingInput } from '../crypto/native/index.ts'
-import type { FrameVerifier, goodSignatures } from '../network/frames/verify.ts'
-import type { ReferenceLinks } from '../network/inbound.ts'
-import type { AnySigning, FinalEvent } from '../replica/index.ts'
+import { decodingLimits, type Frame, type VerifiedFrame } from '../core/codec/index.ts'
+import { signingInput } from '../core/crypto/native/index.ts'
+import type { FrameVerifier, goodSignatures } from '../node/network/frames/verify.ts'
+import type { ReferenceLinks } from '../node/network/inbound.ts'
+import type { AnySigning, FinalEvent } from '../node/replica/index.ts'
 import {
   internalError,
   openStateTrie,
@@ -14,10 +14,10 @@ import {
   SharedSigning,
   Signing,
   ValidatorSets,
-} from '../replica/index.ts'
-import type { ConnectedPeer, Keys, Log, Transport } from '../replica/ports.ts'
-import { ChainStore, checkAgainstDatabase, messagesOf, SigningRecord } from '../storage/index.ts'
-import type { Genesis, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
+} from '../node/replica/index.ts'
+import type { ConnectedPeer, Keys, Log, Transport } from '../node/replica/ports.ts'
+import { ChainStore, checkAgainstDatabase, messagesOf, SigningRecord } from '../state/storage/index.ts'
+import type { Genesis, PeerId, SignedKind, ValidatorIndex } from '../core/types/index.ts'
 import type { SimulatedHistory } from './history.ts'
 import type { Identity, SimulatedSchemes } from './schemes.ts'
 import { createVerifier } from './verifier.ts'

@@ -1,7 +1,7 @@
 // Retention periods in a run: which nodes have one, and the check that pruning respects it (protocol E7).
-import { eraLeadBlocks, eraStart } from '../sequencing/index.ts'
-import type { ChainStore } from '../storage/index.ts'
-import type { Height, TimeMs } from '../types/index.ts'
+import { eraLeadBlocks, eraStart } from '../core/sequencing/index.ts'
+import type { ChainStore } from '../state/storage/index.ts'
+import type { Height, TimeMs } from '../core/types/index.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Scenario } from './scenario.ts'
 import { Random } from './world/random.ts'

@@ -1,9 +1,9 @@
 // Runs a scenario: wires up nodes, network, faults and checks, and drives them from the first event to the last. Runs
 // are deterministic: the same scenario gives the same run, bit for bit.
-import { defaultProtocol } from '../codec/index.ts'
-import { goodSignatures } from '../network/frames/verify.ts'
-import type { FinalEvent } from '../replica/index.ts'
-import type { MessageId, PeerId } from '../types/index.ts'
+import { defaultProtocol } from '../core/codec/index.ts'
+import { goodSignatures } from '../node/network/frames/verify.ts'
+import type { FinalEvent } from '../node/replica/index.ts'
+import type { MessageId, PeerId } from '../core/types/index.ts'
 import { errorStack } from '../util/errors.ts'
 import { listenToMarks, type Mark } from '../util/marks.ts'
 import { Behaviours } from './behaviours.ts'

@@ -1,6 +1,6 @@
 // A scenario describes a run as plain data, derived from a seed, so that it can be printed, shrunk and replayed.
-import type { ReplicaSettings } from '../replica/index.ts'
-import type { FaultModel, Genesis, Message, ProtocolLimits, VoteKind } from '../types/index.ts'
+import type { ReplicaSettings } from '../node/replica/index.ts'
+import type { FaultModel, Genesis, Message, ProtocolLimits, VoteKind } from '../core/types/index.ts'
 import type { HardwareSpec } from './world/hardware.ts'
 import type { Distance } from './world/network-conditions.ts'
 

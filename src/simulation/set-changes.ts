@@ -1,9 +1,9 @@
 // Simulates operators changing the validator set, as "diseq validators submit" does: they sign a change request,
 // collect the incoming validators' readiness confirmations, and resend it until a block accepts it.
-import { encodeReadyBody, encodeSetRequest } from '../codec/index.ts'
-import { sha256Hex, signingInput } from '../crypto/native/index.ts'
-import { eraStart, messageOfSetChange } from '../sequencing/index.ts'
-import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../types/index.ts'
+import { encodeReadyBody, encodeSetRequest } from '../core/codec/index.ts'
+import { sha256Hex, signingInput } from '../core/crypto/native/index.ts'
+import { eraStart, messageOfSetChange } from '../core/sequencing/index.ts'
+import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../core/types/index.ts'
 import { validatorsOf } from './genesis.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'

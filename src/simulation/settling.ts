@@ -2,7 +2,7 @@
 // all nodes; then the network must quiesce and stay idle. Advances time until then, and reports whatever did not
 // happen.
 
-import type { Height } from '../types/index.ts'
+import type { Height } from '../core/types/index.ts'
 import { queueFlooderBehaviour } from './byzantine/index.ts'
 import type { Violation } from './checks/context.ts'
 import type { Checks } from './checks/index.ts'

@@ -1,6 +1,6 @@
 // The ground truth of a run: which key signed which message. Every signature of a run is made through these schemes,
 // so checks/authenticity.ts can judge one without verifying it.
-import type { PublicKey } from '../types/index.ts'
+import type { PublicKey } from '../core/types/index.ts'
 import type { SimulatedSchemes } from './schemes.ts'
 
 export class SignatureLog {

@@ -1,5 +1,5 @@
 // The remote signers of the validators that use one. A standby node shares the signer of its validator's primary node.
-import { signingInput } from '../crypto/native/index.ts'
+import { signingInput } from '../core/crypto/native/index.ts'
 import type { Report } from './checks/context.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'

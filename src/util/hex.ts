@@ -1,5 +1,5 @@
 // Converts between bytes and lower-case hex. Refuses any other form, so that each id and key has a single text form
-// (protocol §2). crypto/native/hex.ts does the same faster in Node.
+// (protocol §2). core/crypto/native/hex.ts does the same faster in Node.
 
 const digitCodes = Uint8Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0))
 const digitValue = new Int8Array(256).fill(-1)

@@ -7,7 +7,7 @@ import { availableParallelism } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { transformSync } from 'esbuild'
-import { startNetwork } from '../../src/testing/index.ts'
+import { startNetwork } from '../../src/client/testing/index.ts'
 import { defer, tempDir } from '../support/scope.ts'
 import { childEnvironment, runProgram } from '../support/spawn.ts'
 import strict from '../vectors/ed25519-strict.json' with { type: 'json' }

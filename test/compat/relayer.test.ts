@@ -8,7 +8,7 @@ import { json } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { Client } from '../../src/client/index.ts'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { closed, tokenOf, tokensOf } from '../support/accounts.ts'
 import { waitForReady } from '../support/cluster.ts'
 import { freePorts } from '../support/free-ports.ts'
@@ -42,7 +42,8 @@ async function install(t: TestContext): Promise<string> {
   const exports = {
     './contracts/*': './contracts/*',
     './verify': './src/proofs/index.ts',
-    './*': './src/*/index.ts',
+    './client': './src/client/index.ts',
+    './ethereum': './src/client/ethereum/index.ts',
   }
   writeFileSync(join(diseq, 'package.json'), JSON.stringify({ exports }))
   copyFileSync(join(root, 'examples', 'relayer.mjs'), join(cwd, 'relayer.mjs'))

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { patterns } from '../../src/api/schemas/patterns.ts'
+import { patterns } from '../../src/node/api/schemas/patterns.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -43,7 +43,7 @@ test('replies to thousands of generated requests, good and bad, are as the descr
   context.diagnostic(`${generated} requests`)
 })
 
-/** Streams answer without an end. test/unit/api/stream.test.ts and live.test.ts cover them. */
+/** Streams answer without an end. test/unit/node/api/stream.test.ts and live.test.ts cover them. */
 function withoutStream(document: Document): Document {
   const { '/v1/stream': stream, '/v1/live': live, ...paths } = document.paths
   assert.ok(stream !== undefined && live !== undefined)

@@ -1,6 +1,6 @@
 // The blocks that model nodes prove to consumers. Block N has one message, "bN" in the namespace `orders/eu`.
 import type { ServerResponse } from 'node:http'
-import type { ApiServer } from '../../src/api/index.ts'
+import type { ApiServer } from '../../src/node/api/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
 import { ChainNode, serverOf } from '../support/chain-node.ts'
 import { type ProvenChain, provenChain, there } from '../support/proven-chain.ts'

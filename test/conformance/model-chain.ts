@@ -8,11 +8,11 @@ import {
   encodeHeader,
   encodeMessage,
   encodeSenderStatement,
-} from '../../src/codec/index.ts'
-import { signingInput } from '../../src/crypto/domain.ts'
-import { createSigner } from '../../src/crypto/index.ts'
+} from '../../src/core/codec/index.ts'
+import { signingInput } from '../../src/core/crypto/domain.ts'
+import { createSigner } from '../../src/core/crypto/index.ts'
 import { proofTypes } from '../../src/proofs/index.ts'
-import type { BlockId, Hash, Header } from '../../src/types/index.ts'
+import type { BlockId, Hash, Header } from '../../src/core/types/index.ts'
 import { builder, firstHeader, trust } from './model-blocks.ts'
 
 /** The first 12 characters of its content name it. */

@@ -1,14 +1,14 @@
-// Tests for every implementation of PageLog, run by test/unit/storage/pages/page-log.test.ts.
+// Tests for every implementation of PageLog, run by test/unit/state/storage/pages/page-log.test.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { PageLog } from '../../src/storage/index.ts'
+import type { PageLog } from '../../src/state/storage/index.ts'
 import {
   nextPageId,
   PAGE_LENGTH_BYTES,
   type PagePiece,
   type StoredPage,
   type TriePageSource,
-} from '../../src/trie/index.ts'
+} from '../../src/core/trie/index.ts'
 import { fc } from '../support/fast-check.ts'
 
 export interface LogUnderTest {

@@ -1,8 +1,8 @@
-// Tests for every implementation of StateTrie, run by test/unit/threads/state-trie.test.ts. They use a real log of
+// Tests for every implementation of StateTrie, run by test/unit/node/threads/state-trie.test.ts. They use a real log of
 // pages, with checkpoints and cleaning every few blocks.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import type { ChainStore } from '../../src/storage/index.ts'
+import type { ChainStore } from '../../src/state/storage/index.ts'
 import {
   absenceOf,
   checkAbsence,
@@ -16,10 +16,10 @@ import {
   stateRootOf,
   type TrieSettings,
   topOf,
-} from '../../src/trie/index.ts'
+} from '../../src/core/trie/index.ts'
 import { ForestModel } from '../support/forest-model.ts'
 import { pathIn } from '../support/trie.ts'
-import { MemoryTrie, sha256, someMessages } from '../unit/trie/memory-trie.ts'
+import { MemoryTrie, sha256, someMessages } from '../unit/core/trie/memory-trie.ts'
 
 export interface StateTrieUnderTest {
   readonly name: string

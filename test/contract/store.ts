@@ -1,7 +1,7 @@
-// Tests for every implementation of KeyValueStore, run by test/unit/storage/store.test.ts.
+// Tests for every implementation of KeyValueStore, run by test/unit/state/storage/store.test.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { KeyRange, KeyValueStore, WriteOperation } from '../../src/storage/index.ts'
+import type { KeyRange, KeyValueStore, WriteOperation } from '../../src/state/storage/index.ts'
 import { fc } from '../support/fast-check.ts'
 
 const synced = { sync: true }

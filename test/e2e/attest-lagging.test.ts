@@ -1,7 +1,7 @@
 // `diseq attest` at a node that lacks the block when the command starts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { idOf } from '../support/chains.ts'
 import { diseq } from '../support/operators.ts'
 import { TestNetwork } from '../support/processes.ts'

@@ -5,8 +5,8 @@ import { request } from 'node:http'
 import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
-import { createServer, ReadBudget } from '../../src/api/index.ts'
-import { BlobServer, Methods } from '../../src/blob-api/index.ts'
+import { createServer, ReadBudget } from '../../src/node/api/index.ts'
+import { BlobServer, Methods } from '../../src/node/blob-api/index.ts'
 import { FakeNode } from '../support/api-node.ts'
 import {
   BlobClient,

@@ -2,9 +2,9 @@
 // under its own name, neither uses nor forwards it, and works as before.
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { encodeFrame, maxGossipFrameBytes } from '../../src/codec/index.ts'
-import { channelOf, rulesOfTopic, topicOf } from '../../src/network/frames/topics.ts'
-import { sendRecord } from '../../src/network/transport/streams.ts'
+import { encodeFrame, maxGossipFrameBytes } from '../../src/core/codec/index.ts'
+import { channelOf, rulesOfTopic, topicOf } from '../../src/node/network/frames/topics.ts'
+import { sendRecord } from '../../src/node/network/transport/streams.ts'
 import { waitFor } from '../support/wait.ts'
 import {
   assertCounted,

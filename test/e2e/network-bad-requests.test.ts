@@ -7,10 +7,10 @@ import {
   encodeFrame,
   encodeStatus,
   encodeViewRequest,
-} from '../../src/codec/index.ts'
-import { networkErrorCode } from '../../src/network/index.ts'
-import { sendRecord } from '../../src/network/transport/streams.ts'
-import type { BatchId } from '../../src/types/index.ts'
+} from '../../src/core/codec/index.ts'
+import { networkErrorCode } from '../../src/node/network/index.ts'
+import { sendRecord } from '../../src/node/network/transport/streams.ts'
+import type { BatchId } from '../../src/core/types/index.ts'
 import { waitFor } from '../support/wait.ts'
 import {
   answer,

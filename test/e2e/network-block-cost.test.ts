@@ -2,11 +2,11 @@
 // so the counts are the same on every machine. bench/block-cost.ts measures whole nodes under load.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import type { Frame } from '../../src/codec/index.ts'
-import type { HeightWindow } from '../../src/network/ports.ts'
+import type { Frame } from '../../src/core/codec/index.ts'
+import type { HeightWindow } from '../../src/node/network/ports.ts'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { aChain } from '../unit/network/signed-frames.ts'
+import { aChain } from '../unit/node/network/signed-frames.ts'
 import { startedNodes, stopAll, type TestNode } from './network-nodes.ts'
 
 const chain = aChain()

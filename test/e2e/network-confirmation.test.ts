@@ -1,10 +1,10 @@
 // Closed nodes and unconfirmed validators on real connections (protocol C7).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { encodeFrame } from '../../src/codec/index.ts'
+import { encodeFrame } from '../../src/core/codec/index.ts'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { aChain } from '../unit/network/signed-frames.ts'
+import { aChain } from '../unit/node/network/signed-frames.ts'
 import { aNode, type TestNode } from './network-nodes.ts'
 
 const chain = aChain({ count: 4 })

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { test } from 'node:test'
 import { waitFor } from '../support/wait.ts'
-import { aChain } from '../unit/network/signed-frames.ts'
+import { aChain } from '../unit/node/network/signed-frames.ts'
 import { aNode } from './network-nodes.ts'
 
 test('a node that cannot list its interfaces still listens on all of them, and names the remedy', async (t) => {

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { aBlockId, aChain } from '../unit/network/signed-frames.ts'
+import { aBlockId, aChain } from '../unit/node/network/signed-frames.ts'
 import { aNode, isFullMesh, startedNodes, stopAll, type TestNode } from './network-nodes.ts'
 
 const chain = aChain()

@@ -6,15 +6,15 @@ import {
   encodeFrames,
   type FinalBlock,
   type PeerStatus,
-} from '../../src/codec/index.ts'
-import { hasGossip } from '../../src/network/gossip/gossip.ts'
-import type { KnownPeer, NetworkLogger, VerifiedFrame } from '../../src/network/index.ts'
-import { Network, type NetworkHandler, type NetworkOptions } from '../../src/network/index.ts'
-import type { Libp2pNode } from '../../src/network/transport/libp2p.ts'
-import type { BlockId, Height, PeerId } from '../../src/types/index.ts'
+} from '../../src/core/codec/index.ts'
+import { hasGossip } from '../../src/node/network/gossip/gossip.ts'
+import type { KnownPeer, NetworkLogger, VerifiedFrame } from '../../src/node/network/index.ts'
+import { Network, type NetworkHandler, type NetworkOptions } from '../../src/node/network/index.ts'
+import type { Libp2pNode } from '../../src/node/network/transport/libp2p.ts'
+import type { BlockId, Height, PeerId } from '../../src/core/types/index.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { attachLog } from '../support/wait.ts'
-import { aBlockId, type Chain } from '../unit/network/signed-frames.ts'
+import { aBlockId, type Chain } from '../unit/node/network/signed-frames.ts'
 
 export { encodeFrames }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { aChain, seedOf } from '../unit/network/signed-frames.ts'
+import { aChain, seedOf } from '../unit/node/network/signed-frames.ts'
 import { aNode, startedNodes, stopAll, type TestNode } from './network-nodes.ts'
 
 const chain = aChain()

@@ -1,10 +1,10 @@
 // Proposals by reference on real connections.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeFrame, heightOf } from '../../src/codec/index.ts'
+import { encodeFrame, heightOf } from '../../src/core/codec/index.ts'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { aChain } from '../unit/network/signed-frames.ts'
+import { aChain } from '../unit/node/network/signed-frames.ts'
 import { isFullMesh, startedNodes, stopAll } from './network-nodes.ts'
 
 test('four validators rebuild a large proposal, and request a commitment that only the leader has', async (t) => {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { encodeFrame, type FinalBlock } from '../../src/codec/index.ts'
-import { networkErrorCode } from '../../src/network/index.ts'
-import type { BatchId, PeerId } from '../../src/types/index.ts'
+import { encodeFrame, type FinalBlock } from '../../src/core/codec/index.ts'
+import { networkErrorCode } from '../../src/node/network/index.ts'
+import type { BatchId, PeerId } from '../../src/core/types/index.ts'
 import { waitFor } from '../support/wait.ts'
-import { aChain, flipped } from '../unit/network/signed-frames.ts'
+import { aChain, flipped } from '../unit/node/network/signed-frames.ts'
 import { isFullMesh, startedNodes, stopAll, type TestNode } from './network-nodes.ts'
 
 const chain = aChain()

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { diseq } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { addTwin } from '../support/twin.ts'

@@ -6,12 +6,12 @@ import { appendFileSync, readFileSync, rmSync, statSync, writeFileSync } from 'n
 import { request } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
-import type { AccountsFile } from '../../src/accounts/index.ts'
-import { commitmentOf } from '../../src/blob-api/commitment.ts'
-import { homePaths } from '../../src/home/home-paths.ts'
+import type { AccountsFile } from '../../src/state/accounts/index.ts'
+import { commitmentOf } from '../../src/node/blob-api/commitment.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { Client, dataKey, isDenied, trustGenesis, VerifiedClient } from '../../src/index.ts'
 import { LightClient } from '../../src/client/consumer/index.ts'
-import type { PeerId } from '../../src/types/index.ts'
+import type { PeerId } from '../../src/core/types/index.ts'
 import { bearerOf, closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { BlobClient, blobNamespace, blobOf, requestOf } from '../support/blob-client.ts'
 import { waitForReady } from '../support/cluster.ts'
@@ -136,7 +136,7 @@ test('a confined customer can use its own namespaces, and sees nothing of others
 
   await t.test('no blob method shows it the marker', async () => {
     const source = ['methods', 'subscriptions'].map((name) =>
-      readFileSync(new URL(`../../src/blob-api/${name}.ts`, import.meta.url), 'utf8'),
+      readFileSync(new URL(`../../src/node/blob-api/${name}.ts`, import.meta.url), 'utf8'),
     )
     const methods = new Set(source.join().match(/(?<=')(blob|header)\.\w+(?=')/g))
     const commitment = Buffer.from(commitmentOf(Buffer.from(otherBlobs, 'base64'), marker)).toString('base64')

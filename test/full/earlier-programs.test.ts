@@ -28,6 +28,7 @@ function commandsAndFlags(command: Command, path: string): string[] {
 /** The exports, commands, flags, options, variables and metrics of the sources in a folder. */
 async function publicNames(folder: string): Promise<string[]> {
   const load = (path: string) => import(join(folder, 'src', path))
+  const isCurrent = folder === checkout
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const names: string[] = []
   for (const [entry, { default: file }] of Object.entries<{ default?: string }>(exports)) {
@@ -36,10 +37,10 @@ async function publicNames(folder: string): Promise<string[]> {
   }
   const { makeProgram } = await load('cli/program.ts')
   names.push(...commandsAndFlags(await makeProgram({ terminal: { env: {} } }), 'diseq'))
-  const { optionKeys, environmentNameOf } = await load('home/config.ts')
+  const { optionKeys, environmentNameOf } = await load(isCurrent ? 'state/home/config.ts' : 'home/config.ts')
   names.push(...optionKeys, ...optionKeys.map(environmentNameOf))
   const registry = new Registry()
-  const { makeInstruments } = await load('node/metrics/instruments.ts')
+  const { makeInstruments } = await load(`${isCurrent ? 'node/process' : 'node'}/metrics/instruments.ts`)
   makeInstruments(registry)
   return [...names, ...registry.getMetricsAsArray().map(({ name }) => name)]
 }

@@ -22,7 +22,7 @@ test('names resolve as the system says, with name servers down too, and lookups 
 })
 
 test('a process that may not start children looks names up itself', async (t) => {
-  const index = new URL('../../src/dns/index.ts', import.meta.url)
+  const index = new URL('../../src/node/dns/index.ts', import.meta.url)
   const script = `const { names } = await import('${index}'); console.log(await names.resolve('localhost'))`
   const flags = ['--permission', '--allow-fs-read=*']
   if (process.allowedNodeEnvironmentFlags.has('--allow-net')) flags.push('--allow-net')
@@ -43,7 +43,7 @@ const canLimit = spawnSync('prlimit', [...asUnusedUser, 'true']).status === 0
 test('names resolve under a limit on tasks, however many of them are left', {
   skip: !canLimit && 'needs root, prlimit and setpriv',
 }, async (t) => {
-  const module = new URL('../../src/dns/lookup-process.ts', import.meta.url)
+  const module = new URL('../../src/node/dns/lookup-process.ts', import.meta.url)
   const script = `
     const { LookupProcess } = await import('${module}')
     const alive = setInterval(() => {}, 1_000)

@@ -228,7 +228,7 @@ test('browser entry points import nothing bundled, and programs compile with Typ
   skip,
   timeout: 600_000,
 }, () => {
-  for (const room of ['client', 'ethereum', 'proofs', 'sealed'])
+  for (const room of ['client', 'proofs'])
     for (const file of globSync('**/*.*', { cwd: join(shipped, 'dist', room) }))
       assert.doesNotMatch(
         readFileSync(join(shipped, 'dist', room, file), 'utf8'),

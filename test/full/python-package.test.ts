@@ -5,7 +5,7 @@ import { cpSync, existsSync, globSync, readdirSync, writeFileSync } from 'node:f
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { Manual } from '../support/manual/manual.ts'

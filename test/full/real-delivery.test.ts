@@ -9,7 +9,7 @@ import type { NodeProcess } from '../support/processes.ts'
 const { connect }: typeof import('../../src/index.ts') = await import(
   new URL('../../dist/index.js', import.meta.url).href
 )
-const { homePaths } = await import('../../src/home/home-paths.ts')
+const { homePaths } = await import('../../src/state/home/home-paths.ts')
 const { loseDisk, runToSuccess } = await import('../support/backup-processes.ts')
 const { commandFile } = await import('../support/command.ts')
 const { TestNetwork } = await import('../support/processes.ts')

@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'n
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { NodeStatus } from '../../src/client/index.ts'
-import { publicNodeKeyOf } from '../../src/home/keys.ts'
+import { publicNodeKeyOf } from '../../src/state/home/keys.ts'
 import { commandFile } from '../support/command.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { diseq, Operators } from '../support/operators.ts'

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
-import { Requests } from '../../src/network/requests/requests.ts'
-import { ChainReplica, Signing } from '../../src/replica/index.ts'
+import { Requests } from '../../src/node/network/requests/requests.ts'
+import { ChainReplica, Signing } from '../../src/node/replica/index.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { waitFor } from '../support/wait.ts'
 

@@ -5,13 +5,13 @@ import type { Patch } from '../mutants/patch.ts'
 /** Runs `statement` each time that a node publishes a batch of its clients' messages. */
 function withEachBatch(statement: string): Patch {
   const from = "else transport.publish({ kind: 'batch', batch }, withinMs)"
-  return { file: 'replica/pool/own-batches.ts', from, to: `${from}; ${statement}` }
+  return { file: 'node/replica/pool/own-batches.ts', from, to: `${from}; ${statement}` }
 }
 
 /** Runs `statement` after each final block. */
 function withEachBlock(statement: string): Patch {
   const from = 'missing.onFinal(event.height)'
-  return { file: 'replica/replica.ts', from, to: `${from}; ${statement}` }
+  return { file: 'node/replica/replica.ts', from, to: `${from}; ${statement}` }
 }
 
 export const leaks = [

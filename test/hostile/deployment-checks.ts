@@ -2,8 +2,8 @@
 // mesh would prove nothing.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { homePaths } from '../../src/home/home.ts'
-import { peerIdOfHome } from '../../src/home/keys.ts'
+import { homePaths } from '../../src/state/home/home.ts'
+import { peerIdOfHome } from '../../src/state/home/keys.ts'
 import { NodeHttp } from '../support/node-http.ts'
 import { type Deployment, sentriesOf } from './deployment.ts'
 import type { Testbed } from './testbed.ts'

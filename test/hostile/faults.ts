@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { homePaths } from '../../src/home/home.ts'
+import { homePaths } from '../../src/state/home/home.ts'
 import { waitFor } from '../support/wait.ts'
 import type { Deployment } from './deployment.ts'
 import { describe } from './describe.ts'

@@ -2,7 +2,7 @@
 // nodes, and record every acknowledgement.
 import { AssertionError } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { encodeMessage } from '../../src/codec/index.ts'
+import { encodeMessage } from '../../src/core/codec/index.ts'
 import type { Random } from '../support/random.ts'
 import type { TestbedNode } from './testbed.ts'
 

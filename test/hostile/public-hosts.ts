@@ -2,7 +2,7 @@
 // address. Run it in fresh namespaces only (namespaces.ts), as test/full/public-network.test.ts does. Prints as JSON
 // the number of each node's peers and then, without the bootstrap node, the state of a message sent to another.
 import { join } from 'node:path'
-import { makeTestnet } from '../../src/home/testnet.ts'
+import { makeTestnet } from '../../src/state/home/testnet.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { tempDir } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'

@@ -1,6 +1,6 @@
 // The remote signer of a hostile run, on a host of its own.
 import assert from 'node:assert/strict'
-import type { SignerAddress } from '../../src/home/signer-address.ts'
+import type { SignerAddress } from '../../src/state/home/signer-address.ts'
 import { SignerProcess } from '../support/signer-process.ts'
 import { addressOf, nameOf, onHost } from './hosts.ts'
 import type { TestbedSigner } from './testbed.ts'

@@ -1,6 +1,6 @@
 // The interface of the testbeds on which a hostile run starts its nodes: network namespaces of this machine
 // (namespaces.ts) and containers (compose.ts).
-import type { Genesis } from '../../src/types/index.ts'
+import type { Genesis } from '../../src/core/types/index.ts'
 import type { NameServer } from '../support/name-server.ts'
 import type { NodeHttp } from '../support/node-http.ts'
 import type { CommandEnd } from './command.ts'

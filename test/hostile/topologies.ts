@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 import type { TestScope } from '../support/scope.ts'
 import { initPods, podEnvironment } from './kubernetes.ts'

@@ -1,7 +1,7 @@
 // Observes the nodes during a run: their use of the machine, the signatures in their records, and processes that end
 // unexpectedly.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { homePaths } from '../../src/home/home.ts'
+import { homePaths } from '../../src/state/home/home.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
 import { judgeOpenFiles, judgePeak, judgeResidentMemory, type Sample } from './flatness.ts'
 import type { TestbedNode } from './testbed.ts'

@@ -2,8 +2,8 @@
 // are the same each time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Input, Output } from '../../src/consensus/index.ts'
-import type { Block } from '../../src/types/index.ts'
+import type { Input, Output } from '../../src/core/consensus/index.ts'
+import type { Block } from '../../src/core/types/index.ts'
 import {
   aBlock,
   aCertificate,

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { test } from 'node:test'
-import { isQuorum, isStrong, powerOf, type Thresholds, thresholdsOf } from '../../src/quorum/index.ts'
+import { isQuorum, isStrong, powerOf, type Thresholds, thresholdsOf } from '../../src/core/quorum/index.ts'
 import { parseSpec, readSpec } from '../../src/simulation/checks/specification.ts'
-import type { FaultModel } from '../../src/types/index.ts'
+import type { FaultModel } from '../../src/core/types/index.ts'
 import { mutants } from '../mutants/index.ts'
 
 const root = new URL('../../', import.meta.url)

@@ -2,7 +2,7 @@
 // content.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Input, Output } from '../../src/consensus/index.ts'
+import type { Input, Output } from '../../src/core/consensus/index.ts'
 import {
   aBlock,
   aCoreWithContext,

@@ -1,7 +1,7 @@
 // Protocol §3.6: finalize(v, B), nullify(v), and that no validator sends both (§6.2).
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Output } from '../../src/consensus/index.ts'
+import type { Output } from '../../src/core/consensus/index.ts'
 import {
   aBlock,
   aCertificate,

@@ -1,8 +1,8 @@
 // Protocol §3.2: the order of leaders. The unit test reads known orders from test/vectors/leader-order.json.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { leaderOf, leaderOrder } from '../../src/consensus/index.ts'
-import type { Hash } from '../../src/types/index.ts'
+import { leaderOf, leaderOrder } from '../../src/core/consensus/index.ts'
+import type { Hash } from '../../src/core/types/index.ts'
 import { aBlock, aCoreWithContext, only } from '../support/consensus.ts'
 
 const beacon = '5a'.repeat(32) as Hash

@@ -1,10 +1,10 @@
 // Checks the code of a signing recovery against the formulas of spec/recovery.spec, for all small inputs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodePoolCommitmentBody, encodeVoteBody, setOfGenesis } from '../../src/codec/index.ts'
-import { decideRecovery, nextRulesOf, quietMs } from '../../src/replica/signing/recovery-decision.ts'
-import { isWitnessBy, SigningGate } from '../../src/replica/signing/signing-gate.ts'
-import { signsAbove } from '../../src/replica/signing/signing-recovery.ts'
+import { encodePoolCommitmentBody, encodeVoteBody, setOfGenesis } from '../../src/core/codec/index.ts'
+import { decideRecovery, nextRulesOf, quietMs } from '../../src/node/replica/signing/recovery-decision.ts'
+import { isWitnessBy, SigningGate } from '../../src/node/replica/signing/signing-gate.ts'
+import { signsAbove } from '../../src/node/replica/signing/signing-recovery.ts'
 import {
   closed,
   evaluate,
@@ -13,8 +13,8 @@ import {
   readSpec,
   type Value,
 } from '../../src/simulation/checks/specification.ts'
-import { SignedState } from '../../src/storage/signing/double-sign-protection.ts'
-import type { FaultModel } from '../../src/types/index.ts'
+import { SignedState } from '../../src/state/storage/signing/double-sign-protection.ts'
+import type { FaultModel } from '../../src/core/types/index.ts'
 import { genesisOf } from '../support/set-changes.ts'
 import { networkOf } from '../support/spec/networks.ts'
 import { type Network, tuples } from '../support/spec/smt.ts'

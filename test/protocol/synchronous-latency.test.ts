@@ -1,8 +1,8 @@
 // Protocol §8: how long the rules of the synchronous model wait for failed validators. Messages arrive at once here.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createState, type Input, type Output, step } from '../../src/consensus/index.ts'
-import { thresholdsOf } from '../../src/quorum/index.ts'
+import { createState, type Input, type Output, step } from '../../src/core/consensus/index.ts'
+import { thresholdsOf } from '../../src/core/quorum/index.ts'
 import { aBlock, aPoolCommitment, verified } from '../support/consensus.ts'
 import { EventHeap } from '../support/voting/event-heap.ts'
 

@@ -3,8 +3,8 @@
 // one 4. To repeat one schedule: SCHEDULE=17 node --test test/protocol/synchronous.test.ts
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { step } from '../../src/consensus/index.ts'
-import { thresholdsOf } from '../../src/quorum/index.ts'
+import { step } from '../../src/core/consensus/index.ts'
+import { thresholdsOf } from '../../src/core/quorum/index.ts'
 import {
   aBlock,
   aCertificate,

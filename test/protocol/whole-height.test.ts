@@ -2,7 +2,7 @@
 // as many validators down as the fault model allows, and with one more.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { FaultModel } from '../../src/types/index.ts'
+import type { FaultModel } from '../../src/core/types/index.ts'
 import { Random } from '../support/random.ts'
 import { VotingWorld } from '../support/voting/voting-world.ts'
 

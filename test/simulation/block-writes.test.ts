@@ -1,7 +1,7 @@
 // What a block of one message costs each validator in synced writes. test/e2e/network-block-cost.test.ts counts packets.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ChainStore, SigningRecord } from '../../src/storage/index.ts'
+import { ChainStore, SigningRecord } from '../../src/state/storage/index.ts'
 import { passes, traffic } from './scripted.ts'
 
 test('a block of one message takes four writes to the database, and three to the signing record', async (t) => {

@@ -1,7 +1,7 @@
 // Fair order from acknowledgement to position, with a node's default batching. The README quotes these bounds.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultConfig } from '../../src/home/config.ts'
+import { defaultConfig } from '../../src/state/home/config.ts'
 import { run, type Submission } from '../../src/simulation/index.ts'
 import { Random } from '../support/random.ts'
 import { testSeed } from '../support/seed.ts'

@@ -1,6 +1,6 @@
 // Measures the pace of simulated validators that have a node's default settings, apart from their block intervals.
-import type { FinalBlock } from '../../src/codec/index.ts'
-import { defaultConfig } from '../../src/home/config.ts'
+import type { FinalBlock } from '../../src/core/codec/index.ts'
+import { defaultConfig } from '../../src/state/home/config.ts'
 import type { Submission } from '../../src/simulation/index.ts'
 import { Random } from '../support/random.ts'
 import { testSeed } from '../support/seed.ts'

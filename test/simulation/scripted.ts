@@ -1,7 +1,7 @@
 // Scripted scenarios. The test states the network, its faults and its messages; the seed only varies latencies within
 // their bounds, disk timing and the leader order. A scripted test must pass with every TEST_SEED.
 import assert from 'node:assert/strict'
-import { defaultLimits } from '../../src/codec/index.ts'
+import { defaultLimits } from '../../src/core/codec/index.ts'
 import {
   type Fault,
   type RunOptions,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { generateScenario, type RunReport, run, Tally } from '../../src/simulation/index.ts'
-import type { FaultModel } from '../../src/types/index.ts'
+import type { FaultModel } from '../../src/core/types/index.ts'
 
 const seedsPerTest = 10
 

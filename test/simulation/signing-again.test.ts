@@ -3,7 +3,7 @@
 // DISEQ_TEST_POWERS chooses the networks: "1,1,1;3,1,1".
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { thresholdsOf } from '../../src/quorum/index.ts'
+import { thresholdsOf } from '../../src/core/quorum/index.ts'
 import type { Fault } from '../../src/simulation/index.ts'
 import { crash, passes, type Script, sent, traffic } from './scripted.ts'
 

@@ -1,7 +1,7 @@
 // Protocol V10 with a node's default settings. test/full/simulation/slow-validators.test.ts has every kind of slowness.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultConfig } from '../../src/home/config.ts'
+import { defaultConfig } from '../../src/state/home/config.ts'
 import { type Fault, measureLatency, slowdownMax, startingCases } from '../../src/simulation/index.ts'
 import { testSeed } from '../support/seed.ts'
 import { passes, type Script, traffic } from './scripted.ts'

@@ -5,14 +5,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { MessageState } from '../../src/client/index.ts'
-import { messageIdOf } from '../../src/codec/index.ts'
-import { createSigner, sha256 } from '../../src/crypto/native/index.ts'
-import type { PeerId } from '../../src/types/index.ts'
+import { messageIdOf } from '../../src/core/codec/index.ts'
+import { createSigner, sha256 } from '../../src/core/crypto/native/index.ts'
+import type { PeerId } from '../../src/core/types/index.ts'
 import { aNode, stopAll, type TestNode } from '../e2e/network-nodes.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
-import { Chain } from '../unit/network/signed-frames.ts'
+import { Chain } from '../unit/node/network/signed-frames.ts'
 
 const followerCount = 300
 const startedTogether = 20

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import {
   assertOneSequence,
   hasFinalized,

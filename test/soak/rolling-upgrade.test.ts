@@ -1,7 +1,7 @@
 // The whole way from an earlier release to this one's newest protocol, while clients keep writing.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { protocolNumber } from '../../src/codec/index.ts'
+import { protocolNumber } from '../../src/core/codec/index.ts'
 import { trustGenesis, verifySpans } from '../../src/proofs/index.ts'
 import {
   assertOneSequence,

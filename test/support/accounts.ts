@@ -1,7 +1,7 @@
 // Accounts for tests: a file for a running node, and requests with a token.
 import { statSync, writeFileSync } from 'node:fs'
-import { type AccountsFile, type Terms, tokenHashOf } from '../../src/accounts/index.ts'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { type AccountsFile, type Terms, tokenHashOf } from '../../src/state/accounts/index.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import { waitFor } from './wait.ts'
 
 export const closed = { anonymousClients: { bytesPerDay: 0 }, anonymousPeers: { bytesPerDay: 0 } } as const

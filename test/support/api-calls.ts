@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { InjectOptions, LightMyRequestResponse } from 'fastify'
-import { type ApiOptions, type ApiServer, createServer, WriteBudget } from '../../src/api/index.ts'
+import { type ApiOptions, type ApiServer, createServer, WriteBudget } from '../../src/node/api/index.ts'
 import { FakeNode } from './api-node.ts'
 import { defer } from './scope.ts'
 import { waitFor } from './wait.ts'

@@ -22,8 +22,8 @@ import type {
   SubmitRefusal,
   ValidatorSetView,
   WarningView,
-} from '../../src/api/index.ts'
-import { bytesToHex, defaultLimits, encodeValidators } from '../../src/codec/index.ts'
+} from '../../src/node/api/index.ts'
+import { bytesToHex, defaultLimits, encodeValidators } from '../../src/core/codec/index.ts'
 import type {
   BatchId,
   BlockId,
@@ -33,7 +33,7 @@ import type {
   MessageId,
   PeerId,
   PublicKey,
-} from '../../src/types/index.ts'
+} from '../../src/core/types/index.ts'
 import {
   aBlock,
   aCommitment,
@@ -266,7 +266,7 @@ export class FakeNode implements ApiPorts {
     return view?.kind === 'final' ? view.block.header.time : undefined
   }
 
-  // An index that covers nothing. test/unit/api/namespaces.test.ts uses the real one.
+  // An index that covers nothing. test/unit/node/api/namespaces.test.ts uses the real one.
   indexedHeight: ApiPorts['indexedHeight'] = () => 0
   heightAt: ApiPorts['heightAt'] = async () => 1
   readLog: ApiPorts['readLog'] = async () => ({

@@ -1,13 +1,13 @@
 // Blocks, votes and validators without meaning, for a fake node behind the HTTP API.
 import { createHash } from 'node:crypto'
-import type { BlockView } from '../../src/api/index.ts'
+import type { BlockView } from '../../src/node/api/index.ts'
 import {
   bytesToHex,
   encodeEvidence,
   encodeHeader,
   encodePoolCommitmentBody,
   messageIdOf,
-} from '../../src/codec/index.ts'
+} from '../../src/core/codec/index.ts'
 import type {
   BatchId,
   Block,
@@ -23,7 +23,7 @@ import type {
   Validator,
   Vote,
   VrfPublicKey,
-} from '../../src/types/index.ts'
+} from '../../src/core/types/index.ts'
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest()
 export const hashOf = <T extends string>(name: string): T => bytesToHex(sha256(Buffer.from(name))) as T

@@ -1,6 +1,6 @@
 // The `ask` of a transport, made of a function for each kind of request.
-import type { RequestName } from '../../src/codec/index.ts'
-import type { PeerId } from '../../src/types/index.ts'
+import type { RequestName } from '../../src/core/codec/index.ts'
+import type { PeerId } from '../../src/core/types/index.ts'
 
 type Replies = { readonly [Name in RequestName]?: (peer: PeerId, request: never) => unknown }
 

@@ -1,6 +1,6 @@
 // An auction on real nodes, run with the commands that people use.
 import assert from 'node:assert/strict'
-import { genesisToJson } from '../../src/codec/index.ts'
+import { genesisToJson } from '../../src/core/codec/index.ts'
 import { type CommandResult, diseq, Operators } from './operators.ts'
 import type { NodeProcess, TestNetwork } from './processes.ts'
 import type { TestScope } from './scope.ts'

@@ -1,7 +1,7 @@
 // Makes a real chain without a network. It has the keys of all validators and uses the node's own code, so every
 // signature and VRF proof is genuine. For tests of proofs, the API, light clients and `diseq check`.
 import assert from 'node:assert/strict'
-import { type ChainState, genesisState } from '../../src/chain/index.ts'
+import { type ChainState, genesisState } from '../../src/core/chain/index.ts'
 import {
   commitmentEntriesMax,
   decodeBatch,
@@ -15,8 +15,8 @@ import {
   peerIdOf,
   withHashes,
   messageIdOf,
-} from '../../src/codec/index.ts'
-import { leaderOf } from '../../src/consensus/index.ts'
+} from '../../src/core/codec/index.ts'
+import { leaderOf } from '../../src/core/consensus/index.ts'
 import {
   createSigner,
   createVrfProver,
@@ -25,22 +25,22 @@ import {
   signingInput,
   vrfInput,
   vrfSeedFromVotingSeed,
-} from '../../src/crypto/native/index.ts'
-import { type NodeKeys, publicKeysOf } from '../../src/home/keys.ts'
-import { Mempool } from '../../src/mempool/index.ts'
-import { ChainHead, type FinalEvent } from '../../src/replica/blocks/chain-head.ts'
-import { BlockExecution, type Executed } from '../../src/replica/blocks/execution.ts'
-import { openStateTrie, openTrie } from '../../src/replica/blocks/open-trie.ts'
-import { loadChain, ValidatorSets } from '../../src/replica/index.ts'
-import { nativeSchemes, createSignedVerifier } from '../../src/replica/signature-schemes.ts'
-import { lastHeightOf, makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
+} from '../../src/core/crypto/native/index.ts'
+import { type NodeKeys, publicKeysOf } from '../../src/state/home/keys.ts'
+import { Mempool } from '../../src/core/mempool/index.ts'
+import { ChainHead, type FinalEvent } from '../../src/node/replica/blocks/chain-head.ts'
+import { BlockExecution, type Executed } from '../../src/node/replica/blocks/execution.ts'
+import { openStateTrie, openTrie } from '../../src/node/replica/blocks/open-trie.ts'
+import { loadChain, ValidatorSets } from '../../src/node/replica/index.ts'
+import { nativeSchemes, createSignedVerifier } from '../../src/node/replica/signature-schemes.ts'
+import { lastHeightOf, makeEvidence, messageOfEvidence } from '../../src/core/sequencing/index.ts'
 import {
   ChainStore,
   defaultPartMessages,
   type KeyValueStore,
   type LogEntry,
-} from '../../src/storage/index.ts'
-import type { CheckpointRule, LocalStateTrie } from '../../src/trie/index.ts'
+} from '../../src/state/storage/index.ts'
+import type { CheckpointRule, LocalStateTrie } from '../../src/core/trie/index.ts'
 import type {
   Batch,
   BatchId,
@@ -59,7 +59,7 @@ import type {
   View,
   Vote,
   VoteBody,
-} from '../../src/types/index.ts'
+} from '../../src/core/types/index.ts'
 import { assertKnownOptions } from './known-options.ts'
 import { MemoryStore } from './memory-store.ts'
 

@@ -2,9 +2,9 @@
 // several such nodes by their addresses.
 
 import { after } from 'node:test'
-import type { ProofText } from '../../src/api/index.ts'
-import { type ApiServer, createServer } from '../../src/api/index.ts'
-import type { Message, MessageId } from '../../src/types/index.ts'
+import type { ProofText } from '../../src/node/api/index.ts'
+import { type ApiServer, createServer } from '../../src/node/api/index.ts'
+import type { Message, MessageId } from '../../src/core/types/index.ts'
 import { FakeNode } from './api-node.ts'
 import { type ProvenChain, indexOf, spanProofOf } from './proven-chain.ts'
 

@@ -1,7 +1,7 @@
 // Reads the chains of running nodes over HTTP and compares them.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { encodeMessage } from '../../src/codec/index.ts'
+import { encodeMessage } from '../../src/core/codec/index.ts'
 import type { NodeHttp } from './node-http.ts'
 
 /** The part of a block of `/v1/blocks` that tests read. */

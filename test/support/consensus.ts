@@ -10,8 +10,8 @@ import {
   type RestoredHeight,
   step,
   type Voters,
-} from '../../src/consensus/index.ts'
-import { thresholdsOf } from '../../src/quorum/index.ts'
+} from '../../src/core/consensus/index.ts'
+import { thresholdsOf } from '../../src/core/quorum/index.ts'
 import type {
   BatchId,
   Block,
@@ -25,7 +25,7 @@ import type {
   Verified,
   View,
   Vote,
-} from '../../src/types/index.ts'
+} from '../../src/core/types/index.ts'
 import { assertKnownOptions } from './known-options.ts'
 
 const unsigned = new Uint8Array()

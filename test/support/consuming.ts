@@ -1,7 +1,7 @@
 // A namespace with signed, forged and unsigned messages, and nodes that freeze, for the tests of consumers.
 import { senderOfSeed, signMessage } from '../../src/client/index.ts'
 import { hashOfKey } from '../../src/client/sqlite/keys.ts'
-import { encodeKeyedContent } from '../../src/codec/index.ts'
+import { encodeKeyedContent } from '../../src/core/codec/index.ts'
 import { aMessage } from './chain-builder.ts'
 import { powerChange } from './power-change.ts'
 import { type ProvenChain, provenChain } from './proven-chain.ts'

@@ -1,10 +1,10 @@
 // A home whose only validator has made a chain with eras, long before anybody starts its node.
 import assert from 'node:assert/strict'
-import { homePaths } from '../../src/home/home-paths.ts'
-import { writeKeys } from '../../src/home/keys.ts'
-import { LevelStore } from '../../src/storage/index.ts'
-import { defaultCheckpointRule } from '../../src/trie/index.ts'
-import type { Message } from '../../src/types/index.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
+import { writeKeys } from '../../src/state/home/keys.ts'
+import { LevelStore } from '../../src/state/storage/index.ts'
+import { defaultCheckpointRule } from '../../src/core/trie/index.ts'
+import type { Message } from '../../src/core/types/index.ts'
 import { ChainBuilder } from './chain-builder.ts'
 import { powerChange } from './power-change.ts'
 

@@ -1,7 +1,7 @@
 // A stand-in for restic that keeps its snapshots in memory. test/full/disk/restic.test.ts runs the real one.
 import { lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type System, systemOf } from '../../src/systemd/system.ts'
+import { type System, systemOf } from '../../src/cli/systemd/system.ts'
 
 interface Snapshot {
   readonly id: string

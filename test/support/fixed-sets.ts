@@ -1,8 +1,8 @@
 // Validator sets for tests that have no chain: those of genesis, at every height.
-import { rulesOfSet, setOfGenesis } from '../../src/codec/index.ts'
-import { Succession } from '../../src/membership/succession.ts'
-import type { NetworkSets } from '../../src/network/index.ts'
-import type { Genesis } from '../../src/types/index.ts'
+import { rulesOfSet, setOfGenesis } from '../../src/core/codec/index.ts'
+import { Succession } from '../../src/state/membership/succession.ts'
+import type { NetworkSets } from '../../src/node/network/index.ts'
+import type { Genesis } from '../../src/core/types/index.ts'
 
 export function fixedSets(genesis: Genesis): NetworkSets {
   const rules = rulesOfSet(setOfGenesis(genesis), genesis.faultModel)

@@ -1,6 +1,6 @@
 // Forks a synchronous chain: a validator runs in two networks that cannot reach each other, and both make blocks.
 import { cpSync } from 'node:fs'
-import { homePaths } from '../../src/home/home.ts'
+import { homePaths } from '../../src/state/home/home.ts'
 import { heightOf } from './chains.ts'
 import { type NodeProcess, TestNetwork } from './processes.ts'
 import type { TestScope } from './scope.ts'

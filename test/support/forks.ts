@@ -1,6 +1,6 @@
 // A fork for the tests of its file, which does not verify signatures.
-import type { Fork } from '../../src/storage/index.ts'
-import type { BlockId, Finalization } from '../../src/types/index.ts'
+import type { Fork } from '../../src/state/storage/index.ts'
+import type { BlockId, Finalization } from '../../src/core/types/index.ts'
 
 export function forkAt(height: number): Fork {
   const finalizationOf = (digits: string): Finalization => ({

@@ -8,9 +8,9 @@ import {
   type PageRange,
   StorageError,
   type WriteOperation,
-} from '../../src/storage/index.ts'
-import { assertNext } from '../../src/storage/pages/page-log.ts'
-import { nextPageId, type PagePiece, pagesOf, type StoredPage } from '../../src/trie/ports.ts'
+} from '../../src/state/storage/index.ts'
+import { assertNext } from '../../src/state/storage/pages/page-log.ts'
+import { nextPageId, type PagePiece, pagesOf, type StoredPage } from '../../src/core/trie/ports.ts'
 
 export class MemoryStore implements KeyValueStore {
   readonly pages = new MemoryPageLog()

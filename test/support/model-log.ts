@@ -1,9 +1,9 @@
 // A log in memory, and connections to it. The test decides what each block holds, and how many blocks a page has.
 import { createHash } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { decodeEnvelope, encodeEnvelope } from '../../src/codec/index.ts'
+import { decodeEnvelope, encodeEnvelope } from '../../src/core/codec/index.ts'
 import type { Connection, ConsumerOptions, MessageInput } from '../../src/client/connect/index.ts'
-import type { PublicKey } from '../../src/types/index.ts'
+import type { PublicKey } from '../../src/core/types/index.ts'
 
 const bytesOf = ({ data = '' }: MessageInput) => Buffer.from(data)
 const idOf = (message: MessageInput) =>

@@ -1,8 +1,8 @@
 // Requests for other powers of the validators that a test chain has.
-import { encodeReadyBody, encodeSetRequest } from '../../src/codec/index.ts'
-import { sha256Hex } from '../../src/crypto/native/index.ts'
-import { messageOfSetChange } from '../../src/sequencing/index.ts'
-import type { Hash, Message, SetRequest } from '../../src/types/index.ts'
+import { encodeReadyBody, encodeSetRequest } from '../../src/core/codec/index.ts'
+import { sha256Hex } from '../../src/core/crypto/native/index.ts'
+import { messageOfSetChange } from '../../src/core/sequencing/index.ts'
+import type { Hash, Message, SetRequest } from '../../src/core/types/index.ts'
 import type { ChainBuilder } from './chain-builder.ts'
 
 /** The message that the next block can take: everybody approves, and says that it is ready with the last block.

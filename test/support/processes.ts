@@ -2,12 +2,12 @@
 // talks libp2p on loopback. Tests wait for conditions with a deadline, never for a fixed time. All nodes end with the
 // test.
 import { join } from 'node:path'
-import type { NodeConfig } from '../../src/home/config.ts'
-import { makeGenesis } from '../../src/home/genesis.ts'
-import { makeHome } from '../../src/home/home.ts'
-import { type NodeKeys, publicKeysOf, randomKeys, writeKeys } from '../../src/home/keys.ts'
-import { validatorRecordOf } from '../../src/home/validator-record.ts'
-import type { FaultModel, Genesis } from '../../src/types/index.ts'
+import type { NodeConfig } from '../../src/state/home/config.ts'
+import { makeGenesis } from '../../src/state/home/genesis.ts'
+import { makeHome } from '../../src/state/home/home.ts'
+import { type NodeKeys, publicKeysOf, randomKeys, writeKeys } from '../../src/state/home/keys.ts'
+import { validatorRecordOf } from '../../src/state/home/validator-record.ts'
+import type { FaultModel, Genesis } from '../../src/core/types/index.ts'
 import { finalize, type FinalMessage, waitForMesh } from './cluster.ts'
 import { freePorts } from './free-ports.ts'
 import { NodeProcess } from './node-process.ts'

@@ -1,11 +1,11 @@
 // A chain for making and verifying proofs, with a node's side and a verifier's.
 import assert from 'node:assert/strict'
-import { encodeHeader, genesisToJson } from '../../src/codec/index.ts'
-import { createSigner, sha256, signingInput, verifySignature } from '../../src/crypto/native/index.ts'
-import { ProofMaker } from '../../src/node/proofs/proof-maker.ts'
+import { encodeHeader, genesisToJson } from '../../src/core/codec/index.ts'
+import { createSigner, sha256, signingInput, verifySignature } from '../../src/core/crypto/native/index.ts'
+import { ProofMaker } from '../../src/node/process/proofs/proof-maker.ts'
 import { type Trust, trustGenesis, type Verdict } from '../../src/proofs/index.ts'
-import { NamespaceIndex } from '../../src/storage/index.ts'
-import type { BlockId, Finalization, Hash, Header, Message, MessageId } from '../../src/types/index.ts'
+import { NamespaceIndex } from '../../src/state/storage/index.ts'
+import type { BlockId, Finalization, Hash, Header, Message, MessageId } from '../../src/core/types/index.ts'
 import { aMessage, type BlockOptions, ChainBuilder, type ChainBuilderOptions } from './chain-builder.ts'
 import { MemoryStore } from './memory-store.ts'
 

@@ -1,5 +1,5 @@
 // `npm run types` checks that what a node answers fits the public types of the client.
-import type { PeerView, StatusView } from '../../src/api/node-views.ts'
+import type { PeerView, StatusView } from '../../src/node/api/node-views.ts'
 import type { NodeStatus, PeerReply } from '../../src/client/json/replies.ts'
 
 type Fits<Answer extends Declared, Declared> = Answer

@@ -8,7 +8,7 @@ import {
   genesisToJson,
   peerIdOf,
   withHashes,
-} from '../../src/codec/index.ts'
+} from '../../src/core/codec/index.ts'
 import {
   createSigner,
   publicKeyOf,
@@ -16,10 +16,10 @@ import {
   signingInput,
   verifySignature,
   vrfPublicKeyOf,
-} from '../../src/crypto/native/index.ts'
-import type { NodeKeys } from '../../src/home/keys.ts'
+} from '../../src/core/crypto/native/index.ts'
+import type { NodeKeys } from '../../src/state/home/keys.ts'
 import { encodeReceiptBody, type ReceiptBody, type Trust, trustGenesis } from '../../src/proofs/index.ts'
-import { makeEvidence, type VerifySigned } from '../../src/sequencing/index.ts'
+import { makeEvidence, type VerifySigned } from '../../src/core/sequencing/index.ts'
 import type {
   BlockId,
   Evidence,
@@ -33,7 +33,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
   VoteBody,
-} from '../../src/types/index.ts'
+} from '../../src/core/types/index.ts'
 
 const seedOf = (kind: string, person: number) => sha256(Buffer.from(`${kind} ${person}`))
 

@@ -1,9 +1,9 @@
 // Compares everything that validators signed, as seen on the wire and in their records, over the whole run. No honest
 // validator signs two contradicting statements (protocol §6, invariant 2).
 import { existsSync, readFileSync } from 'node:fs'
-import { decodePoolCommitment, decodeProposalBody, decodeVoteBody } from '../../src/codec/index.ts'
-import { homePaths } from '../../src/home/home.ts'
-import type { Block, Certificate, SignedKind, Vote } from '../../src/types/index.ts'
+import { decodePoolCommitment, decodeProposalBody, decodeVoteBody } from '../../src/core/codec/index.ts'
+import { homePaths } from '../../src/state/home/home.ts'
+import type { Block, Certificate, SignedKind, Vote } from '../../src/core/types/index.ts'
 
 /** A statement that a validator may make only once. */
 interface Statement {

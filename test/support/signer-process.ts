@@ -1,5 +1,5 @@
 // A signer as a child process. It can be stopped, killed and restarted.
-import { homePaths } from '../../src/home/home.ts'
+import { homePaths } from '../../src/state/home/home.ts'
 import { commandFile } from './command.ts'
 import type { TestScope } from './scope.ts'
 import { type Child, childEnvironment, spawn } from './spawn.ts'

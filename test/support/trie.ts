@@ -1,7 +1,7 @@
 // The trie in single steps, as tests use it: they have keys and texts where a node has paths and groups.
 
-import { parseStrictJson } from '../../src/codec/index.ts'
-import { firstDifferenceAt } from '../../src/trie/encoding.ts'
+import { parseStrictJson } from '../../src/core/codec/index.ts'
+import { firstDifferenceAt } from '../../src/core/trie/encoding.ts'
 import {
   absenceOf,
   checkAbsence,
@@ -16,8 +16,8 @@ import {
   type StoredTrie,
   type TriePages,
   type TrieRoot,
-} from '../../src/trie/index.ts'
-import { readAbsenceProofValue, readProofValue } from '../../src/trie/proof-reader.ts'
+} from '../../src/core/trie/index.ts'
+import { readAbsenceProofValue, readProofValue } from '../../src/core/trie/proof-reader.ts'
 
 /** Reads a text as `diseq/verify` does, or a parsed value. */
 function fromJson<T>(input: unknown, read: (value: unknown) => T) {

@@ -1,6 +1,6 @@
 // A second process with a node's peer id, as a copy of its backup would be.
 import { cpSync } from 'node:fs'
-import { homePaths } from '../../src/home/home-paths.ts'
+import { homePaths } from '../../src/state/home/home-paths.ts'
 import type { NodeProcess, TestNetwork } from './processes.ts'
 
 /** A node that dials `host`, has the keys of `original`, and is not started yet. */

@@ -1,7 +1,7 @@
 // Peers that answer requests in virtual time, each at its own rate, over one link that they share.
-import type { RequestWatch } from '../../src/codec/index.ts'
+import type { RequestWatch } from '../../src/core/codec/index.ts'
 import { Scheduler } from '../../src/simulation/world/scheduler.ts'
-import type { PeerId } from '../../src/types/index.ts'
+import type { PeerId } from '../../src/core/types/index.ts'
 import { RequestFailed } from '../../src/util/errors.ts'
 
 export interface Manner {

@@ -2,9 +2,9 @@
 // a test tells it to.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import type { Answers, Frame } from '../../src/codec/index.ts'
-import { Network, type NetworkHandler, type VerifiedFrame } from '../../src/network/index.ts'
-import type { BlockId, Genesis, Height } from '../../src/types/index.ts'
+import type { Answers, Frame } from '../../src/core/codec/index.ts'
+import { Network, type NetworkHandler, type VerifiedFrame } from '../../src/node/network/index.ts'
+import type { BlockId, Genesis, Height } from '../../src/core/types/index.ts'
 import { fixedSets } from './fixed-sets.ts'
 import { defer, type TestScope } from './scope.ts'
 import type { SignatureLedger } from './signature-ledger.ts'

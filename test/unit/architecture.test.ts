@@ -10,9 +10,10 @@ const source = fileURLToPath(new URL('../../src', import.meta.url))
 const architecture = readFileSync(new URL('../../docs/internals/architecture.md', import.meta.url), 'utf8')
 const tables = readFileSync(new URL('imports.md', import.meta.url), 'utf8')
 
-/** Allowed imports of each module besides itself, `types` and `util`: a module with its index and entries,
+const modules = rowsOf('module').flatMap(([module]) => codesIn(module))
+const core = modules.filter((module) => module.startsWith('core/'))
+/** Allowed imports of each module besides itself, `core/types` and `util`: a module with its index and entries,
  *  `module/folder` for entries in that folder only, or `module/file` for one entry. */
-const core = codesIn(/\*The core\* is ([^.]*)\./.exec(tables)?.[1])
 const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   rowsOf('module').map(([module, , imports = '']) => [
     codesIn(module)[0],
@@ -21,31 +22,31 @@ const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
 )
 /** Files and folders of the layered modules, in levels. Each imports only levels above its own, and files of one folder
  *  import each other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
-const layers = { replica: levelsOf('files'), client: levelsOf("the client's files") }
-/** Modules that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
+const layers = { 'node/replica': levelsOf('files'), client: levelsOf("the client's files") }
+/** Modules that are entered file by file, so that a command loads only the files it uses: all of `node/process` includes libp2p
  *  and LevelDB. */
-const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
+const openModules = new Set(['util', 'state/home', 'state/membership', 'node/check', 'node/process'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
+  'node/api': /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
   client:
-    /^(client|writing\/options|core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|period-end|read-client|stream-options)|signing\/.*|verifying\/(block-details|fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(content|cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
-  sealed: /^(announcement|bidding|scheme|seal|tally)\.ts$/,
-  consensus: /^synchronous\/later-heights\.ts$/,
-  crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
-  trie: /^(verify|stored-trie)\.ts$/,
-  sequencing: /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
+    /^(client|writing\/options|transport\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|period-end|read-client|stream-options)|signing\/.*|verifying\/(block-details|fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(content|cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
+  'client/sealed': /^(announcement|bidding|scheme|seal|tally)\.ts$/,
+  'core/consensus': /^synchronous\/later-heights\.ts$/,
+  'core/crypto': /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
+  'core/trie': /^(verify|stored-trie)\.ts$/,
+  'core/sequencing': /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|hashes|json|make|positions|refusal-messages|runs|selection|trust)\.ts$/,
-  network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
-  replica: /^validator-sets\.ts$/,
-  storage: /^(pages\/page-reader|errors|owner-reads|whole-file)\.ts$/,
-  systemd: /^environment-file\.ts$/,
+  'node/network': /^(inbound|frames\/verify|peers\/(access|confirmation)|requests\/endpoints)\.ts$/,
+  'node/replica': /^validator-sets\.ts$/,
+  'state/storage': /^(pages\/page-reader|errors|owner-reads|whole-file)\.ts$/,
+  'cli/systemd': /^environment-file\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|util|codec|quorum|proofs|client|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
+  /^(util|proofs|explorer)\/|^client\/(?!(testing|tls)\/)|^core\/((types|codec|quorum|crypto\/portable)\/|(crypto\/(index|domain)|trie\/verify|sequencing\/(evidence|merkle|roots|spans))\.ts$)/
 
 interface Import {
   readonly from: string
@@ -74,14 +75,25 @@ test('no module imports what the table does not allow it', () => {
 })
 
 test('every module is in the table', () => {
-  const modules = new Set(files.filter((path) => path.includes('/')).map(moduleOf))
-  const unknown = [...modules].filter((module) => !Object.hasOwn(allowed, module))
-  assert.deepEqual(unknown, [])
+  assert.deepEqual(
+    files.filter((path) => moduleOf(path) === ''),
+    [],
+  )
+})
+
+test('each folder of src/ imports only those above it on the map', () => {
+  const map = readFileSync(join(source, 'README.md'), 'utf8')
+  const folders = [...map.matchAll(/^\| `([\w.]+)\/?` \|/gm)].map(([, folder = '']) => folder)
+  assert.deepEqual([...folders, 'README.md'].sort(), readdirSync(source).sort())
+  const levelOf = (path: string) => folders.indexOf(path.split('/')[0] ?? '')
+  const wrong = imports.filter(({ from, target }) => target !== undefined && levelOf(target) > levelOf(from))
+  assert.deepEqual(wrong.map(describeImport), [])
 })
 
 for (const [module, levels] of Object.entries(layers))
-  test(`files of the ${module} import only what stands above them`, () => {
-    const levelOf = (path: string) => levels.findIndex((names) => names.includes(path.split('/')[1] ?? ''))
+  test(`files of ${module} import only what stands above them`, () => {
+    const levelOf = (path: string) =>
+      levels.findIndex((names) => names.includes(relative(module, path).split('/')[0] ?? ''))
     const wrong = imports.filter(({ from, target }) => {
       if (moduleOf(from) !== module || target === undefined || moduleOf(target) !== module) return false
       const isTogether = dirname(from) === dirname(target) && dirname(from) !== module
@@ -136,18 +148,18 @@ test('code for browsers imports nothing of Node, directly or indirectly', () => 
 test('the consensus core imports no package and nothing of Node but assert', () => {
   const wrong = imports.filter(
     ({ from, target, specifier }) =>
-      moduleOf(from) === 'consensus' && target === undefined && !specifier.startsWith('node:assert'),
+      moduleOf(from) === 'core/consensus' && target === undefined && !specifier.startsWith('node:assert'),
   )
   assert.deepEqual(wrong.map(describeImport), [])
 })
 
 test('only the core’s step, its state, inputs and outputs name the synchronous model', () => {
-  const mayName = /^consensus\/(synchronous\/.*|(step|state|input|output)\.ts)$/
+  const mayName = /^core\/consensus\/(synchronous\/.*|(step|state|input|output)\.ts)$/
   // Names of its rules end in `s`.
   const names = /synchron|\b[A-Z]\d+s\b/
   const wrong = files.filter(
     (path) =>
-      moduleOf(path) === 'consensus' &&
+      moduleOf(path) === 'core/consensus' &&
       !mayName.test(path) &&
       names.test(readFileSync(join(source, path), 'utf8')),
   )
@@ -182,7 +194,7 @@ function codesIn(text = ''): string[] {
 
 function isAllowed({ from, isTypeOnly }: Import, target: string): boolean {
   const [module, wanted] = [moduleOf(from), moduleOf(target)]
-  if (module === wanted || wanted === 'types' || wanted === 'util') return true
+  if (module === wanted || wanted === 'core/types' || wanted === 'util') return true
   // Modules implement the ports that others declare.
   if (isTypeOnly && portFiles.test(target.slice(wanted.length + 1))) return true
   const list = allowed[module] ?? []
@@ -265,8 +277,10 @@ function namesUsed(folders: readonly string[]): Map<string, Set<string>> {
   return used
 }
 
+/** The innermost module that holds the file; empty if the table has none. */
 function moduleOf(path: string): string {
-  return path.split('/')[0] ?? ''
+  const [outer = '', inner] = path.split('/')
+  return [`${outer}/${inner}`, outer].find((module) => modules.includes(module)) ?? ''
 }
 
 function describeImport({ from, target, specifier }: Import): string {

@@ -24,20 +24,20 @@ test('every file that deletes or overwrites stored data has a row in deletions.m
   const table = readFileSync(join(import.meta.dirname, 'deletions.md'), 'utf8')
   const listed = table.match(/^\|[^|]*/gm)?.flatMap((cell) => cell.match(/[\w/-]+\.ts/g) ?? []) ?? []
   // These overwrite by ordinary writes to the database, which no pattern finds.
-  const repairs = ['storage/chain-repair.ts', 'storage/message-index/repair.ts']
+  const repairs = ['state/storage/chain-repair.ts', 'state/storage/message-index/repair.ts']
   assert.deepEqual([...found.map(({ file }) => file), ...repairs].sort(), listed.sort())
 })
 
 test('code that handles a home does not use existsSync, which takes an I/O error for absence', () => {
   const users = sources.filter(
-    ({ file, code }) => /^(storage|node|home|check)\//.test(file) && /\bexistsSync\b/.test(code),
+    ({ file, code }) => /^(state\/(storage|home)|node\/(process|check))\//.test(file) && /\bexistsSync\b/.test(code),
   )
   // In these, a wrong answer costs no data.
   const harmless = [
-    'home/guards.ts',
-    'home/text.ts',
-    'node/settings/config-watch.ts',
-    'storage/whole-file.ts',
+    'node/process/settings/config-watch.ts',
+    'state/home/guards.ts',
+    'state/home/text.ts',
+    'state/storage/whole-file.ts',
   ]
   assert.deepEqual(
     users.map(({ file }) => file).filter((file) => !harmless.includes(file)),
@@ -47,7 +47,7 @@ test('code that handles a home does not use existsSync, which takes an I/O error
 
 test('only the signing number and the scratch database of a check are written without fsync', () => {
   const users = sources.filter(({ code }) => code.includes('sync: false')).map(({ file }) => file)
-  assert.deepEqual(users.sort(), ['check/scratch.ts', 'storage/chain-store.ts'])
+  assert.deepEqual(users.sort(), ['node/check/scratch.ts', 'state/storage/chain-store.ts'])
 })
 
 test('a running node leaves its writes to the thread pool, because a frozen file system blocks them', () => {
@@ -55,13 +55,13 @@ test('a running node leaves its writes to the thread pool, because a frozen file
     /\b(write|writeFile|appendFile|replaceFile|makeFolder|mkdir|rm|unlink|rename|f?truncate|fsync|fdatasync)Sync\(/
   const users = sources.filter(
     ({ file, code }) =>
-      !/^(cli|home|check|systemd|load|testing|storage\/backup)\//.test(file) && blocking.test(code),
+      !/^(cli|state\/home|node\/check|client\/testing|state\/storage\/backup)\//.test(file) && blocking.test(code),
   )
   // These write only while a process starts or stops, or define the calls for commands.
   assert.deepEqual(users.map(({ file }) => file).sort(), [
-    'node/accounts/accounts-watch.ts',
-    'node/signing/signer-process.ts',
-    'storage/leveldb/database.ts',
-    'storage/whole-file.ts',
+    'node/process/accounts/accounts-watch.ts',
+    'node/process/signing/signer-process.ts',
+    'state/storage/leveldb/database.ts',
+    'state/storage/whole-file.ts',
   ])
 })

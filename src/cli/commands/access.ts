@@ -1,6 +1,6 @@
 // `diseq access`: shows who can read or write through a node, and edits its allowlist and denylist.
 import type { Command } from 'commander'
-import type { AccessView, EntryView } from '../../node/api/access-view.ts'
+import type { AccessView, EntryView } from '../../node/process/api/access-view.ts'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeOption } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { until } from '../file-edits.ts'

@@ -1,6 +1,6 @@
 // `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/guides/ethereum.md).
 import { type Command, InvalidArgumentError } from 'commander'
-import { nameOf } from '../../client/core/names.ts'
+import { nameOf } from '../../client/transport/names.ts'
 import { Client } from '../../client/index.ts'
 import {
   attestedBatch,
@@ -8,8 +8,8 @@ import {
   attestedMessage,
   decodeAttesters,
   inboxConstructorData,
-} from '../../ethereum/index.ts'
-import { plainHex } from '../../home/text.ts'
+} from '../../client/ethereum/index.ts'
+import { plainHex } from '../../state/home/text.ts'
 import { type Context, hashOf, integerOption, newCommand, noteIdleOptions } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { addHomeOfNode } from '../home-node.ts'

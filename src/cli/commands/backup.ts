@@ -1,9 +1,9 @@
 // `diseq backup`: writes a consistent copy of a running or stopped node to a directory.
 import type { Command } from 'commander'
-import { backUp } from '../../home/backup/backup.ts'
-import { checkpointIn } from '../../home/checkpoint.ts'
-import { loadSettings } from '../../home/config.ts'
-import { homePaths } from '../../home/home-paths.ts'
+import { backUp } from '../../state/home/backup/backup.ts'
+import { checkpointIn } from '../../state/home/checkpoint.ts'
+import { loadSettings } from '../../state/home/config.ts'
+import { homePaths } from '../../state/home/home-paths.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { prepareOutput } from '../drop-root.ts'
 import { UsageError } from '../errors.ts'

@@ -12,10 +12,10 @@ import {
   type StageFigures,
   tableOf,
   type Workload,
-} from '../../load/index.ts'
-import { sleep } from '../../client/core/signals.ts'
-import { plainHex, readTextFile } from '../../home/text.ts'
-import { makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
+} from '../load/index.ts'
+import { sleep } from '../../client/transport/signals.ts'
+import { plainHex, readTextFile } from '../../state/home/text.ts'
+import { makeFolderSync, replaceFileSync } from '../../state/storage/whole-file.ts'
 import {
   addNode,
   type CommonOptions,

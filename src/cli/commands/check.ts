@@ -1,10 +1,10 @@
 // `diseq check`: verifies a stopped node's database by replaying its chain.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Command } from 'commander'
-import type { CheckStage, OnProgress } from '../../check/check.ts'
-import { checkAccessSettings } from '../../home/access-checks.ts'
-import { loadSettings } from '../../home/config.ts'
-import { homePaths } from '../../home/home-paths.ts'
+import type { CheckStage, OnProgress } from '../../node/check/check.ts'
+import { checkAccessSettings } from '../../state/home/access-checks.ts'
+import { loadSettings } from '../../state/home/config.ts'
+import { homePaths } from '../../state/home/home-paths.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { exitCodes, lineOf } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
@@ -40,7 +40,7 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
   const { terminal } = context
   requireHome(home)
   terminal.exitOnSignal?.()
-  const { checkHome, checkStages } = await import('../../check/check.ts')
+  const { checkHome, checkStages } = await import('../../node/check/check.ts')
   const { problems, height, unreachedCheckpoint } = await checkHome({
     home,
     onProgress: progressOn(terminal, checkStages),

@@ -3,9 +3,9 @@ import { relative } from 'node:path'
 import { type Command, Option } from 'commander'
 import { type BlockReply, type SenderTrust, verifySignedMessage } from '../../client/index.ts'
 import { withoutRequestHeader } from '../../client/consumer/content.ts'
-import { checkFaultModel, formatHostPort, loadConfig } from '../../home/config.ts'
-import { homePaths } from '../../home/home.ts'
-import { senderTrustOf } from '../../home/senders.ts'
+import { checkFaultModel, formatHostPort, loadConfig } from '../../state/home/config.ts'
+import { homePaths } from '../../state/home/home.ts'
+import { senderTrustOf } from '../../state/home/senders.ts'
 import {
   checkAgreement,
   defaultTestnetOptions,
@@ -14,7 +14,7 @@ import {
   portsOf,
   readTestnet,
   type Testnet,
-} from '../../home/testnet.ts'
+} from '../../state/home/testnet.ts'
 import { type Context, integerOption, newCommand } from '../command.ts'
 import { addConfigFlags, environmentOf, flagsGiven, sharedKeys } from '../config-flags.ts'
 import { takeTokenOfHome } from '../credentials.ts'

@@ -10,7 +10,7 @@ import {
 } from '../../client/index.ts'
 import { ForkError } from '../../client/consumer/index.ts'
 import { requireBefore } from '../../client/consumer/until.ts'
-import { plainHex } from '../../home/text.ts'
+import { plainHex } from '../../state/home/text.ts'
 import {
   addNode,
   type CommonOptions,

@@ -1,7 +1,7 @@
 // `diseq fork`: shows the fork (two final blocks at one height) that a stopped node has seen, and selects a branch.
 import type { Command } from 'commander'
-import { followBlock, readFork } from '../../home/fork.ts'
-import type { Finalization, Genesis } from '../../types/index.ts'
+import { followBlock, readFork } from '../../state/home/fork.ts'
+import type { Finalization, Genesis } from '../../core/types/index.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { formatText, table } from '../format.ts'
 

@@ -1,10 +1,10 @@
 // `diseq import`: sends each row of a file once and in order, however often it is interrupted and run again.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client } from '../../client/index.ts'
-import { requirePrivateKey } from '../../home/privacy.ts'
-import { readSenderKey } from '../../home/senders.ts'
+import { requirePrivateKey } from '../../state/home/privacy.ts'
+import { readSenderKey } from '../../state/home/senders.ts'
 import { type Trust, trustGenesis } from '../../proofs/index.ts'
-import { behindLinks } from '../../storage/whole-file.ts'
+import { behindLinks } from '../../state/storage/whole-file.ts'
 import { addNode, type CommonOptions, type Context, defaultNode, newCommand } from '../command.ts'
 import { confirm } from '../confirm.ts'
 import { exitCodes, Failure, UsageError } from '../errors.ts'

@@ -1,6 +1,6 @@
 // `diseq inspect`: shows the data of a stopped node.
 import type { Command } from 'commander'
-import type { HomeView } from '../../check/inspect.ts'
+import type { HomeView } from '../../node/check/inspect.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatBytes, formatData, formatNamespace, formatTime, plural, table } from '../format.ts'
@@ -26,7 +26,7 @@ async function inspect({ home, block, json }: Options, { terminal }: Context): P
   requireHome(home)
   terminal.exitOnSignal?.()
   if (block !== undefined) return printBlock(home, block, json === true, terminal)
-  const { inspectHome } = await import('../../check/inspect.ts')
+  const { inspectHome } = await import('../../node/check/inspect.ts')
   const view = await inspectHome(home)
   if (json) {
     const { genesis, ...rest } = view
@@ -86,7 +86,7 @@ async function printBlock(
   isJson: boolean,
   terminal: Context['terminal'],
 ): Promise<void> {
-  const { inspectBlock } = await import('../../check/inspect.ts')
+  const { inspectBlock } = await import('../../node/check/inspect.ts')
   const found = await inspectBlock(home, height)
   if (found === undefined) throw new Failure(`${home}: block ${height} not found`)
   const { block, finalization } = found.final

@@ -1,10 +1,10 @@
 // `diseq keys`: generates a node's keys if necessary, and prints its public validator record. It also rotates them.
 import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
-import { isEncrypted } from '../../home/encrypted-key.ts'
-import { homePaths } from '../../home/home.ts'
-import { HomeError } from '../../home/home-error.ts'
-import { finishRotation, nextKeysHome, retiredHomes, waitingHome } from '../../home/key-rotation.ts'
+import { isEncrypted } from '../../state/home/encrypted-key.ts'
+import { homePaths } from '../../state/home/home.ts'
+import { HomeError } from '../../state/home/home-error.ts'
+import { finishRotation, nextKeysHome, retiredHomes, waitingHome } from '../../state/home/key-rotation.ts'
 import {
   hasKeys,
   hasNodeKeyAlone,
@@ -15,16 +15,16 @@ import {
   readKeys,
   sealKeys,
   writeKeys,
-} from '../../home/keys.ts'
-import { readNewPassphrase } from '../../home/passphrase.ts'
-import { readTextFile } from '../../home/text.ts'
-import { validatorRecordOf } from '../../home/validator-record.ts'
+} from '../../state/home/keys.ts'
+import { readNewPassphrase } from '../../state/home/passphrase.ts'
+import { readTextFile } from '../../state/home/text.ts'
+import { validatorRecordOf } from '../../state/home/validator-record.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatTime } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
-import { closeHome, requirePrivateKeys } from '../../home/privacy.ts'
-import { isReservedName, reservedNameReason } from '../../membership/names.ts'
+import { closeHome, requirePrivateKeys } from '../../state/home/privacy.ts'
+import { isReservedName, reservedNameReason } from '../../state/membership/names.ts'
 import { editLists } from '../peer-lists.ts'
 
 interface Options extends CommonOptions {

@@ -1,6 +1,6 @@
 // `diseq move`: moves a stopped node's home to another directory.
 import type { Command } from 'commander'
-import { moveHome } from '../../home/move.ts'
+import { moveHome } from '../../state/home/move.ts'
 import { type CommonOptions, type Context, folder, newCommand } from '../command.ts'
 import { refuseBackup } from '../home-folder.ts'
 import { commandFor } from '../own-command.ts'

@@ -8,14 +8,14 @@ import {
   senderAt,
   toBase64,
 } from '../../client/index.ts'
-import { decodeEnvelope } from '../../home/senders.ts'
+import { decodeEnvelope } from '../../state/home/senders.ts'
 import {
   type AuctionOptions,
   type Bid,
   openAuction,
   PendingError,
   type SkippedMessage,
-} from '../../sealed/index.ts'
+} from '../../client/sealed/index.ts'
 import {
   addNode,
   type CommonOptions,

@@ -1,8 +1,8 @@
 // `diseq restore`: makes a home from a backup, ready to start.
 import type { Command } from 'commander'
-import type { Restored } from '../../home/backup/restore.ts'
-import { restoreAnyHome } from '../../home/backup/root-restore.ts'
-import { isSignerHome, peerIdOfHome } from '../../home/keys.ts'
+import type { Restored } from '../../state/home/backup/restore.ts'
+import { restoreAnyHome } from '../../state/home/backup/root-restore.ts'
+import { isSignerHome, peerIdOfHome } from '../../state/home/keys.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { restrictRootFor } from '../drop-root.ts'
 import { formatTime } from '../format.ts'

@@ -1,7 +1,7 @@
 // `diseq sender-key`: creates a key for signed messages, and prints its public key.
 import type { Command } from 'commander'
-import { readSenderKey, writeSenderKey } from '../../home/senders.ts'
-import { isThere } from '../../home/text.ts'
+import { readSenderKey, writeSenderKey } from '../../state/home/senders.ts'
+import { isThere } from '../../state/home/text.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 
 export function addSenderKeyCommand(program: Command, { terminal }: Context): void {

@@ -2,11 +2,11 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseTokenFile } from '../../client/core/token-file.ts'
-import { lastBackupPath } from '../../home/backup/last-backup.ts'
-import { isRehearsal, refuseRehearsal } from '../../home/backup/rehearsal.ts'
-import { refuseHalfRestored } from '../../home/backup/unfinished-restore.ts'
-import { isThere, plainValue, readTextFile } from '../../home/text.ts'
+import { parseTokenFile } from '../../client/transport/token-file.ts'
+import { lastBackupPath } from '../../state/home/backup/last-backup.ts'
+import { isRehearsal, refuseRehearsal } from '../../state/home/backup/rehearsal.ts'
+import { refuseHalfRestored } from '../../state/home/backup/unfinished-restore.ts'
+import { isThere, plainValue, readTextFile } from '../../state/home/text.ts'
 import {
   Installer,
   installService,
@@ -19,7 +19,7 @@ import {
   startBackupIfDue,
   systemOf,
   uninstallService,
-} from '../../systemd/index.ts'
+} from '../systemd/index.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
 import { formatTime, shellWord } from '../format.ts'

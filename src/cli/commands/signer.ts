@@ -1,12 +1,12 @@
 // `diseq signer`: runs a remote signer, which holds a validator's keys and signing record for its nodes.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { loadConfig } from '../../home/config.ts'
-import { homePaths } from '../../home/home.ts'
-import { requirePrivateKeys } from '../../home/privacy.ts'
-import type { HostPort } from '../../home/option-types.ts'
-import { plainHex } from '../../home/text.ts'
-import { createLogger } from '../../node/log.ts'
-import type { PublicKey } from '../../types/index.ts'
+import { loadConfig } from '../../state/home/config.ts'
+import { homePaths } from '../../state/home/home.ts'
+import { requirePrivateKeys } from '../../state/home/privacy.ts'
+import type { HostPort } from '../../state/home/option-types.ts'
+import { plainHex } from '../../state/home/text.ts'
+import { createLogger } from '../../node/process/log.ts'
+import type { PublicKey } from '../../core/types/index.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { listenAddress } from '../config-flags.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
@@ -55,7 +55,7 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   if (listen === undefined && nodes.length > 0)
     log.warn('--node has no effect without --listen: nodes on other machines cannot connect')
   const { signal } = terminal.untilStopped({ isService: true })
-  const { startSigner } = await import('../../node/signing/signer-process.ts')
+  const { startSigner } = await import('../../node/process/signing/signer-process.ts')
   const socket = options.socket ?? homePaths(home).signerSocket
   const signer = await startSigner({
     home,

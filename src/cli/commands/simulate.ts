@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { FaultGroup, GenerateOptions, RunReport, Scenario } from '../../simulation/index.ts'
-import type { FaultModel } from '../../types/index.ts'
+import type { FaultModel } from '../../core/types/index.ts'
 import { type CommonOptions, type Context, faultModelOption, integerOption, newCommand } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { plural } from '../format.ts'

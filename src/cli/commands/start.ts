@@ -2,13 +2,13 @@
 import { existsSync, rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
-import { endRestore, isHalfRestored } from '../../home/backup/unfinished-restore.ts'
-import { loadSettings, reloadSettings, type Settings } from '../../home/config.ts'
-import { homePaths } from '../../home/home.ts'
-import { createLogger } from '../../node/log.ts'
-import type { RunningNode } from '../../node/node.ts'
-import { writeRunningSettings } from '../../home/running-settings.ts'
-import { replaceFileSync } from '../../storage/whole-file.ts'
+import { endRestore, isHalfRestored } from '../../state/home/backup/unfinished-restore.ts'
+import { loadSettings, reloadSettings, type Settings } from '../../state/home/config.ts'
+import { homePaths } from '../../state/home/home.ts'
+import { createLogger } from '../../node/process/log.ts'
+import type { RunningNode } from '../../node/process/node.ts'
+import { writeRunningSettings } from '../../state/home/running-settings.ts'
+import { replaceFileSync } from '../../state/storage/whole-file.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { addConfigFlags, flagsGiven } from '../config-flags.ts'
 import { canReadProgram } from '../drop-root.ts'
@@ -56,10 +56,10 @@ async function runNode(options: Options, context: Context): Promise<void> {
     process.exit(exitCodes.failed)
   })
   applyHeapSettings()
-  const { startNode } = await import('../../node/node.ts')
-  const { GuardsAdopted } = await import('../../node/settings/network-guards.ts')
-  const { Restarts } = await import('../../node/history/restarts.ts')
-  const { SlowStart } = await import('../../node/slow-start.ts')
+  const { startNode } = await import('../../node/process/node.ts')
+  const { GuardsAdopted } = await import('../../node/process/settings/network-guards.ts')
+  const { Restarts } = await import('../../node/process/history/restarts.ts')
+  const { SlowStart } = await import('../../node/process/slow-start.ts')
   const slowStart = new SlowStart(settings.config, log)
   const restarts = new Restarts({ home, log, signal: stopping.signal, onProgress: slowStart.onProgress })
   let isFirstStart = !existsSync(homePaths(home).database)

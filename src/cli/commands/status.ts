@@ -1,7 +1,7 @@
 // `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
 import { Client, type NodeStatus, type ValidatorReply } from '../../client/index.ts'
-import type { AccessView } from '../../node/api/access-view.ts'
+import type { AccessView } from '../../node/process/api/access-view.ts'
 import { durationOf } from '../../util/duration-text.ts'
 import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import { verdictOf } from '../../util/verdict.ts'

@@ -1,7 +1,7 @@
 // `diseq testnet`: creates a genesis file and a home for each node, to be started individually or with `devnet`.
 import type { Command } from 'commander'
-import { formatHostPort, loadConfig } from '../../home/config.ts'
-import { defaultTestnetOptions, makeTestnet } from '../../home/testnet.ts'
+import { formatHostPort, loadConfig } from '../../state/home/config.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../state/home/testnet.ts'
 import { type Context, newCommand } from '../command.ts'
 import { addConfigFlags, flagsGiven } from '../config-flags.ts'
 import { plural } from '../format.ts'

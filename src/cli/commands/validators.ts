@@ -2,11 +2,11 @@
 // Requests and signatures travel on the chain, under an id, or as files.
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
-import { refusalOf } from '../../membership/current-set.ts'
-import { incomingOf } from '../../membership/difference.ts'
-import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
-import type { ParameterSetting } from '../../membership/parameters.ts'
-import { proposeChange, type PowerChange } from '../../membership/propose.ts'
+import { refusalOf } from '../../state/membership/current-set.ts'
+import { incomingOf } from '../../state/membership/difference.ts'
+import { requestFileOf, requestToJson, signatureToJson } from '../../state/membership/files.ts'
+import type { ParameterSetting } from '../../state/membership/parameters.ts'
+import { proposeChange, type PowerChange } from '../../state/membership/propose.ts'
 import {
   type CommonOptions,
   type Context,

@@ -1,9 +1,9 @@
 // `diseq verify`: verifies a proof offline, using only the genesis file.
 import { createReadStream } from 'node:fs'
 import type { Command } from 'commander'
-import { wrongKindOf } from '../../home/sent-json.ts'
+import { wrongKindOf } from '../../state/home/sent-json.ts'
 import { originalJson } from '../../util/json.ts'
-import { decodeText } from '../../home/text.ts'
+import { decodeText } from '../../state/home/text.ts'
 import {
   isOutgrown,
   type Refused,

@@ -1,7 +1,7 @@
 // The interface of the object that `connect` returns.
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client } from '../client.ts'
-import type { ClientError } from '../core/errors.ts'
+import type { ClientError } from '../transport/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { Delivery } from '../consumer/delivery.ts'
 import type { ConsumeOptions, FollowerOptions } from '../consumer/index.ts'

@@ -1,5 +1,5 @@
 // Reads the files that options name. Nothing is imported from Node, so browsers can use every other option.
-import { decodeText } from '../../codec/index.ts'
+import { decodeText } from '../../core/codec/index.ts'
 
 export type Path = string | URL
 

@@ -2,7 +2,7 @@
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { withBytes } from '../json/outgoing.ts'
 import type { Item, MessageItem, ProgressItem, SkippedItem } from '../consumer/index.ts'
-import type { MessageId } from '../../types/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import { type Json, jsonErrorOf, readJson } from './json.ts'
 
 export interface MessageInput {

@@ -1,8 +1,8 @@
 // A sealed message can be final and still never count (protocol Z4), so a connection remembers those that it has sent, and
 // checks their blocks at the end of a wait.
-import { decodeEnvelope, decodeSealed, type SealedData } from '../../codec/index.ts'
-import type { MessageId } from '../../types/index.ts'
-import { ClientError, withOutcome } from '../core/errors.ts'
+import { decodeEnvelope, decodeSealed, type SealedData } from '../../core/codec/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { ClientError, withOutcome } from '../transport/errors.ts'
 import { idOf } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import type { MessagePosition, Sent } from './messages.ts'

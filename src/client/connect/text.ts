@@ -2,8 +2,8 @@
 // python/diseq/_messages.py writes and reads the same text.
 import { checkMessage, idOf, messageToJson } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
-import { fromCanonicalBase64 } from '../../codec/index.ts'
-import type { MessageId } from '../../types/index.ts'
+import { fromCanonicalBase64 } from '../../core/codec/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import { type MessageInput, outgoingOf } from './messages.ts'
 
 /** One line of JSON with all of a message's fields and its id, such as the result of `sign` or `seal`. Python's

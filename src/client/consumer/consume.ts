@@ -1,13 +1,13 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
-import { ClientError, cancelled, isPruned } from '../core/errors.ts'
-import { parseNode } from '../core/credentials.ts'
-import { guarded } from '../core/iteration.ts'
-import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
-import { warn } from '../core/reports.ts'
+import { ClientError, cancelled, isPruned } from '../transport/errors.ts'
+import { parseNode } from '../transport/credentials.ts'
+import { guarded } from '../transport/iteration.ts'
+import { type OptionNames, requireKnownOptions } from '../transport/option-names.ts'
+import { warn } from '../transport/reports.ts'
 import { timeOf } from '../reading/stream-options.ts'
 import { type SenderVerdict, verifySignedMessages } from '../signing/sender-verdict.ts'
 import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../signing/senders.ts'
-import { isBytes } from '../../codec/index.ts'
+import { isBytes } from '../../core/codec/index.ts'
 import {
   checkpointAt,
   type NamespaceMessage,
@@ -15,7 +15,7 @@ import {
   type Trust,
   type TrustedBlock,
 } from '../../proofs/index.ts'
-import type { MessageId, PublicKey } from '../../types/index.ts'
+import type { MessageId, PublicKey } from '../../core/types/index.ts'
 import { mayBeSplitBlob, withoutRequestHeader } from './content.ts'
 import { type Cursor, positionOf, startOf, subjectOf, withPin } from './cursor.ts'
 import { cursorSince, firstPosition } from './start.ts'

@@ -1,6 +1,6 @@
 // Whether a waiting reader has a node that would give it the next block. Without one, no news does not mean no blocks.
-import { ClientError } from '../core/errors.ts'
-import type { OneNode } from '../core/options.ts'
+import { ClientError } from '../transport/errors.ts'
+import type { OneNode } from '../transport/options.ts'
 import { isReady, reportOf } from '../reading/latest.ts'
 
 /** A frozen node stops counting after this time, long before its request times out. */

@@ -1,6 +1,6 @@
 // What every reader shows of a message: `consume`, the commands and the explorer.
 // python/diseq/_verifier/content.py is its counterpart.
-import { bytesToHex, decodeKeyedContent } from '../../codec/index.ts'
+import { bytesToHex, decodeKeyedContent } from '../../core/codec/index.ts'
 
 interface SignedContent {
   readonly content: Uint8Array

@@ -1,6 +1,6 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
-import { isHexOf, maxNamespaceBytes, setOfGenesis, toBase64 } from '../../codec/index.ts'
-import { nameOf, unescapePatterns } from '../core/names.ts'
+import { isHexOf, maxNamespaceBytes, setOfGenesis, toBase64 } from '../../core/codec/index.ts'
+import { nameOf, unescapePatterns } from '../transport/names.ts'
 import type { KnownBlock } from '../reading/latest.ts'
 import {
   type CheckpointJson,

@@ -1,12 +1,12 @@
 // Decides from proofs alone what has become of a signed message, so that its sender knows whether to send it again, to sign it
 // again, or neither (protocol N9). python/diseq/_delivery.py has the same rules.
-import { cancelled, isPruned } from '../core/errors.ts'
-import { escapeName } from '../core/names.ts'
+import { cancelled, isPruned } from '../transport/errors.ts'
+import { escapeName } from '../transport/names.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks, verifySignedMessage } from '../signing/sender-verdict.ts'
 import type { VerifiedClient } from '../verified.ts'
 import { checkMessage, idOf, mapMessages } from '../json/outgoing.ts'
-import type { Message, MessageId } from '../../types/index.ts'
+import type { Message, MessageId } from '../../core/types/index.ts'
 import { consume, type Item, type MessageItem } from './consume.ts'
 import type { FollowerOptions } from './options.ts'
 

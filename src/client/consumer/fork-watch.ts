@@ -1,9 +1,9 @@
 // Cross-checks a reader's blocks with other nodes (protocol N6). A fork (two final blocks at one height) violates the fault
 // model, so reading stops with the evidence.
-import { workAround } from '../core/attempts.ts'
-import { Cancelled, ClientError } from '../core/errors.ts'
-import { firstAnswer } from '../core/failover.ts'
-import { forNode, type CallContext, type OneNode } from '../core/options.ts'
+import { workAround } from '../transport/attempts.ts'
+import { Cancelled, ClientError } from '../transport/errors.ts'
+import { firstAnswer } from '../transport/failover.ts'
+import { forNode, type CallContext, type OneNode } from '../transport/options.ts'
 import { type Answer, fetchHeaders } from '../verifying/fetch-proof.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
 import {
@@ -14,7 +14,7 @@ import {
   proofTypes,
   verifyFork,
 } from '../../proofs/index.ts'
-import type { BlockId, Height } from '../../types/index.ts'
+import type { BlockId, Height } from '../../core/types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 
 /** More validators were Byzantine than the network tolerates. Operators must decide which branch to follow. */

@@ -1,10 +1,10 @@
 // Turns "latest" and a time into heights for readers that trust no node. A node's report only says where to look; the
 // result is proven (protocol N7).
-import { Cancelled, ClientError, isPruned } from '../core/errors.ts'
-import { firstAnswer } from '../core/failover.ts'
-import { type CallContext, forNode, type OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
-import type { Survey } from '../core/survey.ts'
+import { Cancelled, ClientError, isPruned } from '../transport/errors.ts'
+import { firstAnswer } from '../transport/failover.ts'
+import { type CallContext, forNode, type OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
+import type { Survey } from '../transport/survey.ts'
 import { headersPath } from '../json/paths.ts'
 import {
   type CatchUp,

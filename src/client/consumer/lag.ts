@@ -1,7 +1,7 @@
 // How far a consumer is behind its nodes (protocol N5). A node cannot always tell that it is behind, so its word alone does
 // not show that the consumer has caught up.
-import { Cancelled } from '../core/errors.ts'
-import type { CallContext } from '../core/options.ts'
+import { Cancelled } from '../transport/errors.ts'
+import type { CallContext } from '../transport/options.ts'
 import { survey } from '../reading/latest.ts'
 import { type Anchor, provenReports } from './heights.ts'
 

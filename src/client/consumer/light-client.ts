@@ -1,11 +1,11 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds.
-import { isPermanent, worstOf } from '../core/errors.ts'
-import { guarded } from '../core/iteration.ts'
-import { checkCall, requireKnownOptions } from '../core/option-names.ts'
-import { nameOf } from '../core/names.ts'
-import { forNode, type OneNode } from '../core/options.ts'
-import { type Cancellable, withSignal, requireNotAborted } from '../core/retries.ts'
+import { isPermanent, worstOf } from '../transport/errors.ts'
+import { guarded } from '../transport/iteration.ts'
+import { checkCall, requireKnownOptions } from '../transport/option-names.ts'
+import { nameOf } from '../transport/names.ts'
+import { forNode, type OneNode } from '../transport/options.ts'
+import { type Cancellable, withSignal, requireNotAborted } from '../transport/retries.ts'
 import { fetchHeaders, fetchNamespace } from '../verifying/fetch-proof.ts'
 import {
   type CheckpointJson,

@@ -1,9 +1,9 @@
 // How a reader waits for the next block (protocol CL6). One node at a time holds a request; if all did, all would send the
 // page. That node may be frozen or behind, so the others are polled too. The longer a reader has been idle, the less often it
 // does either: an active reader fails over within a second, and an idle one costs next to nothing.
-import { hedgeMs } from '../core/endpoints.ts'
-import type { OneNode } from '../core/options.ts'
-import { sleep } from '../core/signals.ts'
+import { hedgeMs } from '../transport/endpoints.ts'
+import type { OneNode } from '../transport/options.ts'
+import { sleep } from '../transport/signals.ts'
 import { withHoldSlot } from './hold-slots.ts'
 
 /** The upper bound is below the usual timeouts of proxies. */

@@ -1,7 +1,7 @@
 // The options of every reader that trusts no node.
-import type { ClientError } from '../core/errors.ts'
-import type { OptionNames } from '../core/option-names.ts'
-import { clientOptionNames, type ClientOptions } from '../core/options.ts'
+import type { ClientError } from '../transport/errors.ts'
+import type { OptionNames } from '../transport/option-names.ts'
+import { clientOptionNames, type ClientOptions } from '../transport/options.ts'
 import type { Trust } from '../../proofs/index.ts'
 
 export interface FollowerOptions extends ClientOptions {

@@ -1,9 +1,9 @@
 // Makes the requests of a reader that follows the chain: sizes its pages to the line, has the node wait for the next block,
 // and fetches the next page while this one is verified. None of this affects what the reader accepts.
-import type { Reply } from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
-import { childOf, sleep } from '../core/signals.ts'
+import type { Reply } from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
+import { childOf, sleep } from '../transport/signals.ts'
 import type { RangeRequest } from '../verifying/fetch-proof.ts'
 import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 

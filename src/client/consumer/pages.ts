@@ -1,10 +1,10 @@
 // The verified pages of a namespace or a selection after a cursor (protocol N3 and N4). `readPage` alone knows which
 // proofs they are made of.
-import { hedgeMs } from '../core/endpoints.ts'
-import { Busy, ClientError, isPermanent, isPruned, worstOf } from '../core/errors.ts'
-import type { CallContext, OneNode } from '../core/options.ts'
-import { pausedMs, retry } from '../core/retries.ts'
-import { sleep } from '../core/signals.ts'
+import { hedgeMs } from '../transport/endpoints.ts'
+import { Busy, ClientError, isPermanent, isPruned, worstOf } from '../transport/errors.ts'
+import type { CallContext, OneNode } from '../transport/options.ts'
+import { pausedMs, retry } from '../transport/retries.ts'
+import { sleep } from '../transport/signals.ts'
 import { CatchUp, type KnownBlock } from '../reading/latest.ts'
 import { fetchHeaders, fetchNamespace, fetchSelection, fetchSpans } from '../verifying/fetch-proof.ts'
 import { KnownSets } from '../verifying/known-sets.ts'
@@ -17,7 +17,7 @@ import {
   type TrustedSet,
   trustedBlockOf,
 } from '../../proofs/index.ts'
-import { protocolOfSpans } from '../../sequencing/spans.ts'
+import { protocolOfSpans } from '../../core/sequencing/spans.ts'
 import { Contact } from './contact.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
 import type { Headers } from './fork-watch.ts'

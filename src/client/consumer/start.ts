@@ -1,8 +1,8 @@
 // Where a consumer without a cursor starts: at a height, after the latest block, or at a time.
-import { workAround } from '../core/attempts.ts'
-import { ClientError, isPermanent } from '../core/errors.ts'
-import { type CallContext, callContextOf } from '../core/options.ts'
-import { type Cancellable, retry, withSignal } from '../core/retries.ts'
+import { workAround } from '../transport/attempts.ts'
+import { ClientError, isPermanent } from '../transport/errors.ts'
+import { type CallContext, callContextOf } from '../transport/options.ts'
+import { type Cancellable, retry, withSignal } from '../transport/retries.ts'
 import { CatchUp, survey } from '../reading/latest.ts'
 import { checkpointAt, trustCheckpoint } from '../../proofs/index.ts'
 import { type Cursor, knownBlockOf, type Position } from './cursor.ts'

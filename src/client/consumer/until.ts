@@ -1,10 +1,10 @@
 // Turns the end of a period into a height. Block times increase, so the first block at or after that time proves that the
 // period has no further block.
 import { type Trust, type TrustedBlock, trustedBlockOf } from '../../proofs/index.ts'
-import { ClientError, worstOf } from '../core/errors.ts'
-import { firstAnswer } from '../core/failover.ts'
-import { type CallContext, callContextOf } from '../core/options.ts'
-import { type Cancellable, withSignal } from '../core/retries.ts'
+import { ClientError, worstOf } from '../transport/errors.ts'
+import { firstAnswer } from '../transport/failover.ts'
+import { type CallContext, callContextOf } from '../transport/options.ts'
+import { type Cancellable, withSignal } from '../transport/retries.ts'
 import { idleChainAdvice, requireNotAhead } from '../reading/period-end.ts'
 import { fetchHeaders } from '../verifying/fetch-proof.ts'
 import { KnownSets } from '../verifying/known-sets.ts'

@@ -10,8 +10,8 @@ import {
   isBytes,
   sealedKindOf,
   toBase64,
-} from '../../codec/index.ts'
-import type { Message, MessageId } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import type { Message, MessageId } from '../../core/types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import { editDistance } from '../../util/spelling.ts'
 import { warnOnce } from '../../util/warn-once.ts'

@@ -1,6 +1,6 @@
 // Types and JSON conversions for a node's responses (as specified in its /openapi.json).
-import { fromBase64 } from '../../codec/index.ts'
-import type { BlockId, BlockMessage, Hash, MessageId, MessageJson, PoolReply } from '../../types/index.ts'
+import { fromBase64 } from '../../core/codec/index.ts'
+import type { BlockId, BlockMessage, Hash, MessageId, MessageJson, PoolReply } from '../../core/types/index.ts'
 
 export type {
   BlockMessage,
@@ -10,7 +10,7 @@ export type {
   SigningStatus,
   ValidatorReply,
   ValidatorsReply,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 
 /** A message to be sequenced. */
 export interface OutgoingMessage {

@@ -1,9 +1,9 @@
 // Decides whether a node's answer covers the range that was asked for (protocol N8), and finds a node whose answer
 // does. A node that lags or has pruned answers for the blocks that it has, which looks like a complete answer.
-import { isDenied, worstOf } from '../core/errors.ts'
-import { firstAnswer } from '../core/failover.ts'
-import type { CallContext, OneNode } from '../core/options.ts'
-import { requireValid } from '../core/requests.ts'
+import { isDenied, worstOf } from '../transport/errors.ts'
+import { firstAnswer } from '../transport/failover.ts'
+import type { CallContext, OneNode } from '../transport/options.ts'
+import { requireValid } from '../transport/requests.ts'
 import { CatchUp, lacking, type Report, Shortfall, survey, unlessOverruled, untilCaughtUp } from './latest.ts'
 
 /** The two ends of a range of blocks. */

@@ -1,16 +1,16 @@
 // The one definition of "the latest block" (protocol N7): the highest that any of a client's nodes has. A node cannot
 // always tell that it is behind, so no single one is asked. Every reader decides here whether a node is behind, by two rules:
 // it says so (`CatchUp`), or it lacks a block that is known to be final (`lacking`).
-import { tolerate } from '../core/attempts.ts'
-import { hedgeMs } from '../core/endpoints.ts'
-import { ClientError, worstOf } from '../core/errors.ts'
-import { bodyOf, problemDetail, type Reply } from '../core/exchange.ts'
-import type { CallContext, OneNode } from '../core/options.ts'
-import { unlessFrozen } from '../core/probes.ts'
-import { mostInformativeReply, requestJson } from '../core/requests.ts'
-import { pollMs, retry } from '../core/retries.ts'
-import { sleep } from '../core/signals.ts'
-import { askAll, type Survey } from '../core/survey.ts'
+import { tolerate } from '../transport/attempts.ts'
+import { hedgeMs } from '../transport/endpoints.ts'
+import { ClientError, worstOf } from '../transport/errors.ts'
+import { bodyOf, problemDetail, type Reply } from '../transport/exchange.ts'
+import type { CallContext, OneNode } from '../transport/options.ts'
+import { unlessFrozen } from '../transport/probes.ts'
+import { mostInformativeReply, requestJson } from '../transport/requests.ts'
+import { pollMs, retry } from '../transport/retries.ts'
+import { sleep } from '../transport/signals.ts'
+import { askAll, type Survey } from '../transport/survey.ts'
 import type { NodeStatus } from '../json/replies.ts'
 
 /** The blocks that a node has. */

@@ -1,6 +1,6 @@
 // The errors of a reader whose period has no proven end.
-import { canEndPeriod } from '../../codec/index.ts'
-import { ClientError } from '../core/errors.ts'
+import { canEndPeriod } from '../../core/codec/index.ts'
+import { ClientError } from '../transport/errors.ts'
 
 export const idleChainAdvice =
   'An idle chain makes no blocks, so send any message after that end, or set emptyBlockIntervalMs on the validators'

@@ -1,5 +1,5 @@
 // The part of `Client` that reads. The explorer uses it alone, which keeps the sender out of its bundle.
-import { fromBase64 } from '../../codec/index.ts'
+import { fromBase64 } from '../../core/codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
 import type { SetLinkJson } from '../../proofs/index.ts'
 import { selectionOf, textsOf } from '../../proofs/selection.ts'
@@ -12,22 +12,22 @@ import type {
   NamespaceList,
   RangeAttestationsReply,
   Usage,
-} from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
-import { bodyOf, type Reply } from '../core/exchange.ts'
-import { guarded } from '../core/iteration.ts'
-import { nameOf, unescapePatterns } from '../core/names.ts'
-import { checkCall, requireKnownOptions } from '../core/option-names.ts'
+} from '../../core/types/index.ts'
+import { ClientError } from '../transport/errors.ts'
+import { bodyOf, type Reply } from '../transport/exchange.ts'
+import { guarded } from '../transport/iteration.ts'
+import { nameOf, unescapePatterns } from '../transport/names.ts'
+import { checkCall, requireKnownOptions } from '../transport/option-names.ts'
 import {
   type CallContext,
   type ClientOptions,
   callContextOf,
   clientOptionNames,
   forNode,
-} from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
-import { type Cancellable, withSignal } from '../core/retries.ts'
-import { askAll } from '../core/survey.ts'
+} from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
+import { type Cancellable, withSignal } from '../transport/retries.ts'
+import { askAll } from '../transport/survey.ts'
 import {
   headersPath,
   limitText,

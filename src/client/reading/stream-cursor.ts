@@ -1,10 +1,10 @@
 // A stream's resumable position. It names a block, because a rollback gives its height to another block.
 import { sha256Hex } from '#crypto'
-import { fromBase64, isHexOf } from '../../codec/index.ts'
-import { ClientError, isPruned, rethrowNamingRoutes } from '../core/errors.ts'
-import { bodyOf } from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import { fromBase64, isHexOf } from '../../core/codec/index.ts'
+import { ClientError, isPruned, rethrowNamingRoutes } from '../transport/errors.ts'
+import { bodyOf } from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
 import { headersPath } from '../json/paths.ts'
 
 export interface NamedBlock {

@@ -1,9 +1,9 @@
 // The options of `Client.stream`. They take the same forms as those of `Client.read`, and anything else is an error,
 // because a comparison with a value that is not a number would drop every block.
-import { boundOf, parseDateOrTime } from '../../codec/index.ts'
-import type { ClientError } from '../core/errors.ts'
-import { nameOf } from '../core/names.ts'
-import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
+import { boundOf, parseDateOrTime } from '../../core/codec/index.ts'
+import type { ClientError } from '../transport/errors.ts'
+import { nameOf } from '../transport/names.ts'
+import { type OptionNames, requireKnownOptions } from '../transport/option-names.ts'
 import { type NamedBlock, parseStreamCursor } from './stream-cursor.ts'
 
 export interface FollowOptions {

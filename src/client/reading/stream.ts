@@ -1,11 +1,11 @@
 // Streams a network's final blocks, with failover between nodes. Every block is delivered exactly once and in order, even if
 // individual nodes or their proxies fail.
-import type { Hash } from '../../types/index.ts'
-import { workAround } from '../core/attempts.ts'
-import { Endpoints } from '../core/endpoints.ts'
-import { ClientError, cancelled, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
-import { type CallContext, forNode } from '../core/options.ts'
-import { withSignal, isTransient, pause, retry } from '../core/retries.ts'
+import type { Hash } from '../../core/types/index.ts'
+import { workAround } from '../transport/attempts.ts'
+import { Endpoints } from '../transport/endpoints.ts'
+import { ClientError, cancelled, isInvalid, isPermanent, requireChain, worstOf } from '../transport/errors.ts'
+import { type CallContext, forNode } from '../transport/options.ts'
+import { withSignal, isTransient, pause, retry } from '../transport/retries.ts'
 import type { FollowedBlock } from '../json/replies.ts'
 import { latestOf, otherWithBlock, Shortfall } from './latest.ts'
 import { blockIdAt, explainProxyRefusal, formatStreamCursor, type NamedBlock } from './stream-cursor.ts'

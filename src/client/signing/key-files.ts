@@ -1,5 +1,5 @@
 // Finds the Ed25519 key in a key file, in the formats that OpenSSL, ssh-keygen, WebCrypto and other libraries write.
-import { type Decoded, decodeText, requireBytes } from '../../codec/index.ts'
+import { type Decoded, decodeText, requireBytes } from '../../core/codec/index.ts'
 import { bytesToHex, hexToBytes } from '../../util/hex.ts'
 import { type MessageSender, senderOfSeed } from './signing.ts'
 

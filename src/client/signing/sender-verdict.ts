@@ -1,13 +1,13 @@
 // Verifies the sender of a signed message (docs/guides/signed-messages.md). The verdict depends only on the message and its
 // height, so readers are stateless and agree wherever they start.
 import { verifyMany, verifySignature } from '#crypto'
-import { decodeEnvelope, encodeSenderStatement, signedLifeBlocks } from '../../codec/index.ts'
-import { signingInput } from '../../crypto/domain.ts'
-import type { SignedBytes } from '../../crypto/portable/index.ts'
+import { decodeEnvelope, encodeSenderStatement, signedLifeBlocks } from '../../core/codec/index.ts'
+import { signingInput } from '../../core/crypto/domain.ts'
+import type { SignedBytes } from '../../core/crypto/portable/index.ts'
 import type { Trust } from '../../proofs/index.ts'
-import type { Hash, Message, PublicKey } from '../../types/index.ts'
+import type { Hash, Message, PublicKey } from '../../core/types/index.ts'
 
-export { signedLifeBlocks } from '../../codec/index.ts'
+export { signedLifeBlocks } from '../../core/codec/index.ts'
 
 /** The part of a `Trust` that signed messages need. */
 export interface SenderTrust extends Pick<Trust, 'sha256' | 'verifySignature'> {

@@ -1,9 +1,9 @@
 // A reader's list of senders: whose signed messages count, and at which heights (docs/guides/signed-messages.md). The parser
 // tolerates what email and spreadsheets add, and refuses a line whenever ignoring a part of it could trust too much.
 // python/diseq_verify.py has the same rules, and test/vectors/senders.json tests both.
-import { type Decoded, decodeText } from '../../codec/index.ts'
-import { isValidPublicKey } from '../../crypto/portable/index.ts'
-import type { Message, PublicKey } from '../../types/index.ts'
+import { type Decoded, decodeText } from '../../core/codec/index.ts'
+import { isValidPublicKey } from '../../core/crypto/portable/index.ts'
+import type { Message, PublicKey } from '../../core/types/index.ts'
 import { type SenderTrust, type SenderVerdict, verifySignedMessage } from './sender-verdict.ts'
 
 /** One line of a list of senders. */

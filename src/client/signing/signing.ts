@@ -1,8 +1,8 @@
 // Signs messages (docs/guides/signed-messages.md).
 import { createSigner } from '#crypto'
-import { decodeEnvelope, encodeEnvelope, encodeSenderStatement, isHexOf } from '../../codec/index.ts'
-import { signingInput } from '../../crypto/domain.ts'
-import type { PublicKey } from '../../types/index.ts'
+import { decodeEnvelope, encodeEnvelope, encodeSenderStatement, isHexOf } from '../../core/codec/index.ts'
+import { signingInput } from '../../core/crypto/domain.ts'
+import type { PublicKey } from '../../core/types/index.ts'
 import { checkMessage, copyOf, isSealed, noteSigned } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import type { SenderTrust } from './sender-verdict.ts'

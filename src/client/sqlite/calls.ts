@@ -1,7 +1,7 @@
 // Calls that wait for a replica's database, until their deadline, their signal or the replica's end.
-import { requireDuration } from '../core/durations.ts'
-import { ClientError } from '../core/errors.ts'
-import { childOf, sleep } from '../core/signals.ts'
+import { requireDuration } from '../transport/durations.ts'
+import { ClientError } from '../transport/errors.ts'
+import { childOf, sleep } from '../transport/signals.ts'
 import type { CallLimits } from '../connect/index.ts'
 import { busyPauseMs, isBusy, locked } from './sql.ts'
 

@@ -1,5 +1,5 @@
 // Finds the first message at which two replicas differ. Running digests that differ once stay different, so it bisects.
-import { isHexOf } from '../../codec/index.ts'
+import { isHexOf } from '../../core/codec/index.ts'
 import { ReplicaError } from './errors.ts'
 
 /** The running digest after a message, as JSON that replicas in any language exchange. */

@@ -1,6 +1,6 @@
 // Request keys in the log (docs/reference/replica-formats.md). python/diseq/_replica_keys.py is its counterpart.
 import { sha256 } from '#crypto'
-import { fromHex } from '../../crypto/portable/hex.ts'
+import { fromHex } from '../../core/crypto/portable/hex.ts'
 import { assert } from '../../util/assert.ts'
 import type { Sql } from './sql.ts'
 

@@ -1,5 +1,5 @@
 // What callers read from a replica's tables. python/diseq/_replica_queries.py is its counterpart.
-import { toHex } from '../../crypto/portable/hex.ts'
+import { toHex } from '../../core/crypto/portable/hex.ts'
 import type { Cursor } from '../consumer/index.ts'
 import type { Digest } from './compare.ts'
 import { badDatabase, ReplicaError } from './errors.ts'

@@ -1,8 +1,8 @@
 // A running replica: it feeds the consumer's pages to the store, and lets callers wait for what the store holds.
 /// <reference lib="esnext.disposable" preserve="true" />
-import { ClientError } from '../core/errors.ts'
-import { guarded } from '../core/iteration.ts'
-import { onAbort, sleep } from '../core/signals.ts'
+import { ClientError } from '../transport/errors.ts'
+import { guarded } from '../transport/iteration.ts'
+import { onAbort, sleep } from '../transport/signals.ts'
 import type { CallLimits, Connection, Entry } from '../connect/index.ts'
 import { forSubmitKey } from '../connect/turns.ts'
 import type { Cursor, ProgressItem } from '../consumer/index.ts'

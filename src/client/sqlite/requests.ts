@@ -1,12 +1,12 @@
 // The rules of `Replica.submit`. It stores nothing: the key travels in the message, and every replica skips a repeat, so
 // signing again is always safe.
-import { unescapePatterns } from '../core/names.ts'
-import { encodeKeyedContent, isReserved } from '../../codec/index.ts'
+import { unescapePatterns } from '../transport/names.ts'
+import { encodeKeyedContent, isReserved } from '../../core/codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import type { CallLimits, Connection, MessageInput } from '../connect/index.ts'
 import { type ForSubmit, forSubmitKey, type Turn, turnsOf } from '../connect/turns.ts'
-import { ClientError } from '../core/errors.ts'
-import { sleep, unlessAborted } from '../core/signals.ts'
+import { ClientError } from '../transport/errors.ts'
+import { sleep, unlessAborted } from '../transport/signals.ts'
 import { checkMessage, copyOf, withBytes } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { signedLifeBlocks } from '../signing/sender-verdict.ts'

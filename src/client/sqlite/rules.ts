@@ -1,6 +1,6 @@
 // Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
 // python/diseq/_replica_rules.py is its counterpart.
-import { decodeKeyedContent, envelopeContentOf } from '../../codec/index.ts'
+import { decodeKeyedContent, envelopeContentOf } from '../../core/codec/index.ts'
 import type { Entry } from '../connect/index.ts'
 import { consumedOf, textProperty } from '../connect/messages.ts'
 import { withAllStatementsPortable, withPortableBindings } from './bindings.ts'

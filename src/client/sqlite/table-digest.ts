@@ -1,6 +1,6 @@
 // A digest of tables. docs/reference/replica-formats.md defines it, and test/vectors/replica-tables.json has examples.
 import { sha256 } from '#crypto'
-import { toHex } from '../../crypto/portable/hex.ts'
+import { toHex } from '../../core/crypto/portable/hex.ts'
 import type { SqliteDatabase, SqliteValue } from './ports.ts'
 import { ofApplication, quoted, Sql } from './sql.ts'
 

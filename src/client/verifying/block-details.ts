@@ -8,15 +8,15 @@ import {
   fromBase64,
   hexToBytes,
   isHexOf,
-} from '../../codec/index.ts'
-import { signingInput } from '../../crypto/domain.ts'
+} from '../../core/codec/index.ts'
+import { signingInput } from '../../core/crypto/domain.ts'
 import type { HeaderChainJson, ProvenHeaders, Trust } from '../../proofs/index.ts'
 import { setAt } from '../../proofs/trust.ts'
-import type { OrderReply } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
-import { bodyOf } from '../core/exchange.ts'
-import type { CallContext } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import type { OrderReply } from '../../core/types/index.ts'
+import { ClientError } from '../transport/errors.ts'
+import { bodyOf } from '../transport/exchange.ts'
+import type { CallContext } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
 import type { Answer } from './fetch-proof.ts'
 
 /** Above any chain's limit. The header's hash authenticates the commitments. */

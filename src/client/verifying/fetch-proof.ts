@@ -14,10 +14,10 @@ import {
   verifySpans,
 } from '../../proofs/index.ts'
 import { type ProvenSelection, verifySelection } from '../../proofs/runs.ts'
-import { ClientError } from '../core/errors.ts'
-import type { Reply } from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import { ClientError } from '../transport/errors.ts'
+import type { Reply } from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
 import {
   headersPath,
   namespacePaths,

@@ -10,10 +10,10 @@ import {
   type Verdict,
   verifySets,
 } from '../../proofs/index.ts'
-import { Cancelled, ClientError } from '../core/errors.ts'
-import type { Reply } from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import { Cancelled, ClientError } from '../transport/errors.ts'
+import type { Reply } from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
 import { headersPath, setsPath } from '../json/paths.ts'
 
 /** A verified link, with the first height of its set. */

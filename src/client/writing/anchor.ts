@@ -2,11 +2,11 @@
 // the sender, and a new message cannot be in a block up to the anchor (protocol CL8). With a genesis file, the anchor is always
 // a verified block, so a faulty node cannot raise it above the tips of the honest ones.
 import { sha256Hex } from '#crypto'
-import { fromBase64 } from '../../codec/index.ts'
-import { ClientError, isPruned } from '../core/errors.ts'
-import { bodyOf, type Reply } from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import { fromBase64 } from '../../core/codec/index.ts'
+import { ClientError, isPruned } from '../transport/errors.ts'
+import { bodyOf, type Reply } from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { requestJson } from '../transport/requests.ts'
 import { headersPath } from '../json/paths.ts'
 import type { NodeStatus } from '../json/replies.ts'
 import { fetchHeaders } from '../verifying/fetch-proof.ts'

@@ -1,7 +1,7 @@
 // The error for messages that repeat earlier ones. Equal messages are sequenced once, and only their sender knows whether a
 // repeat is a retry or a new event, so the client does not guess (protocol CL12).
-import type { MessageId } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { ClientError } from '../transport/errors.ts'
 
 const namedMax = 5
 

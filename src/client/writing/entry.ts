@@ -1,7 +1,7 @@
 // One call of `send` in the queue: its encoded messages, what nodes have said about them, and who waits for them.
-import type { MessageId } from '../../types/index.ts'
-import { Busy, type ClientError } from '../core/errors.ts'
-import type { Reply } from '../core/exchange.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { Busy, type ClientError } from '../transport/errors.ts'
+import type { Reply } from '../transport/exchange.ts'
 import { checkOutgoing, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 

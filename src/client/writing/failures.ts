@@ -1,7 +1,7 @@
 // Decides when a call fails: every address has refused its entry or has failed, and either none can recover, or the wait for
 // that has taken `busyTimeoutMs`. Adding a node to `nodes` never turns a success into a failure (protocol CL9).
-import { Busy, CatchingUp, ClientError, DiskStalled, OverQuota } from '../core/errors.ts'
-import { isDown, pollMs } from '../core/retries.ts'
+import { Busy, CatchingUp, ClientError, DiskStalled, OverQuota } from '../transport/errors.ts'
+import { isDown, pollMs } from '../transport/retries.ts'
 import { LacksAnchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { isPendingGroup, type Link, type Sending } from './link.ts'

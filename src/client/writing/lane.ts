@@ -1,11 +1,11 @@
 // A lane keeps one link open while the queue has entries. This is the client's only recovery: whatever goes wrong ends the
 // link, and the next one starts at the head of the queue. A client has several lanes only with `fanout` or `isSpread`.
-import { Attempts, workAround } from '../core/attempts.ts'
-import { Busy, Cancelled, ClientError, isPruned, NoValidator } from '../core/errors.ts'
-import { firstAnswer } from '../core/failover.ts'
-import type { OneNode } from '../core/options.ts'
-import { unlessFrozen } from '../core/probes.ts'
-import { pollMs } from '../core/retries.ts'
+import { Attempts, workAround } from '../transport/attempts.ts'
+import { Busy, Cancelled, ClientError, isPruned, NoValidator } from '../transport/errors.ts'
+import { firstAnswer } from '../transport/failover.ts'
+import type { OneNode } from '../transport/options.ts'
+import { unlessFrozen } from '../transport/probes.ts'
+import { pollMs } from '../transport/retries.ts'
 import type { Entry } from './entry.ts'
 import type { Failures } from './failures.ts'
 import { type Handshake, Link, patienceMs, type Sending, shakeHands } from './link.ts'

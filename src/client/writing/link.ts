@@ -1,13 +1,13 @@
 // A link is a client's connection to one run of one node (protocol CL4). Every request names that node, and what the client
 // knows about the node ends with the link. Each link sends the queue from its head, and a node keeps the order of what it
 // acknowledges. So every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
-import type { AccountReply } from '../../types/index.ts'
-import { ClientError, isDenied, rethrowNamingRoutes } from '../core/errors.ts'
-import { bodyOf, type Reply } from '../core/exchange.ts'
-import type { CallContext, OneNode } from '../core/options.ts'
-import { unlessFrozen } from '../core/probes.ts'
-import { requestJson } from '../core/requests.ts'
-import { childOf } from '../core/signals.ts'
+import type { AccountReply } from '../../core/types/index.ts'
+import { ClientError, isDenied, rethrowNamingRoutes } from '../transport/errors.ts'
+import { bodyOf, type Reply } from '../transport/exchange.ts'
+import type { CallContext, OneNode } from '../transport/options.ts'
+import { unlessFrozen } from '../transport/probes.ts'
+import { requestJson } from '../transport/requests.ts'
+import { childOf } from '../transport/signals.ts'
 import type { Anchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { maxMessagesPerRequest, type Watermark } from './lookup.ts'

@@ -1,8 +1,8 @@
 // The options of `Client.send` and `sendMany`.
 import { warnOnce } from '../../util/warn-once.ts'
-import { requireDuration } from '../core/durations.ts'
-import type { ClientError } from '../core/errors.ts'
-import { type OptionNames, requireKnownOptions } from '../core/option-names.ts'
+import { requireDuration } from '../transport/durations.ts'
+import type { ClientError } from '../transport/errors.ts'
+import { type OptionNames, requireKnownOptions } from '../transport/option-names.ts'
 import type { CallOptions, CallSequence } from './entry.ts'
 
 export interface SendOptions {

@@ -1,10 +1,10 @@
 // The queue owns a client's messages from the call until they are final or expired (protocol O5), and gives callers their
 // results. It makes no request: links take entries from it, and report what their nodes say.
-import type { MessageId } from '../../types/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import { areAdjacent } from '../../util/adjacent.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
-import type { CallContext } from '../core/options.ts'
+import { Cancelled, ClientError, withOutcome } from '../transport/errors.ts'
+import type { CallContext } from '../transport/options.ts'
 import type { MessageState } from '../json/replies.ts'
 import { duplicateError } from './duplicates.ts'
 import { type Caller, type Entry, idsOf, type OrderKey, type Withdrawal } from './entry.ts'

@@ -1,7 +1,7 @@
 // `sendMany`: a stream of `send` calls, read ahead through a bounded window.
-import type { MessageId } from '../../types/index.ts'
-import { type ClientError, cancelled, withOutcome } from '../core/errors.ts'
-import { childOf, unlessAborted } from '../core/signals.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { type ClientError, cancelled, withOutcome } from '../transport/errors.ts'
+import { childOf, unlessAborted } from '../transport/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { duplicateError, isDuplicateError } from './duplicates.ts'
 import { CallSequence, type Entry } from './entry.ts'

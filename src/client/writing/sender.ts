@@ -12,12 +12,12 @@
 //
 // Callers only add an entry and wait. Their timeouts cancel no request, so recovery goes on without them (CL2). Only waiting
 // callers keep the process alive.
-import type { MessageId } from '../../types/index.ts'
-import { timerMaxMs } from '../core/durations.ts'
-import { ClientError, cancelled, deadlinePassed, withOutcome } from '../core/errors.ts'
-import type { CallContext, ClientOptions } from '../core/options.ts'
-import { firstPollMs } from '../core/retries.ts'
-import { childOf, keepAlive, onAbort, sleep, unlessAborted } from '../core/signals.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { timerMaxMs } from '../transport/durations.ts'
+import { ClientError, cancelled, deadlinePassed, withOutcome } from '../transport/errors.ts'
+import type { CallContext, ClientOptions } from '../transport/options.ts'
+import { firstPollMs } from '../transport/retries.ts'
+import { childOf, keepAlive, onAbort, sleep, unlessAborted } from '../transport/signals.ts'
 import { idOf } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'

@@ -1,7 +1,7 @@
 // The errors for messages whose outcome is unknown (protocol CL13). After pruning, or with a faulty node, a sender cannot know
 // that a stored message will never be final, so it never says so.
-import type { MessageId } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { ClientError } from '../transport/errors.ts'
 
 /** Why the client cannot deliver a message: a node's refusal, or the expiry. */
 export type Reason = Pick<ClientError, 'node' | 'message'> &

@@ -1,7 +1,7 @@
 // A link's watcher finds out which of the node's entries are final, have expired, or were rejected. It never resends. If the
 // node has lost an entry, the link ends, and the next link starts at the head of the queue.
-import { ClientError, isPruned } from '../core/errors.ts'
-import { pollMs } from '../core/retries.ts'
+import { ClientError, isPruned } from '../transport/errors.ts'
+import { pollMs } from '../transport/retries.ts'
 import type { MessageState } from '../json/replies.ts'
 import { tipOf } from './anchor.ts'
 import { type Entry, idsOf, type Part } from './entry.ts'

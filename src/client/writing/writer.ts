@@ -1,8 +1,8 @@
 // A link's writer: posts the oldest entries that the node lacks, one request at a time, and records the responses.
-import { isHexOf } from '../../codec/index.ts'
-import type { MessageId } from '../../types/index.ts'
-import { withoutInstance } from '../core/balancers.ts'
-import { Busy, ClientError } from '../core/errors.ts'
+import { isHexOf } from '../../core/codec/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
+import { withoutInstance } from '../transport/balancers.ts'
+import { Busy, ClientError } from '../transport/errors.ts'
 import {
   bodyOf,
   exchange,
@@ -10,12 +10,12 @@ import {
   problemOf,
   type ReceivedReply,
   type Reply,
-} from '../core/exchange.ts'
-import type { OneNode } from '../core/options.ts'
-import { failureOf, fromAnyNode, whileBusy } from '../core/requests.ts'
-import { pollMs } from '../core/retries.ts'
-import { childOf } from '../core/signals.ts'
-import { isUnsent } from '../core/unreachable.ts'
+} from '../transport/exchange.ts'
+import type { OneNode } from '../transport/options.ts'
+import { failureOf, fromAnyNode, whileBusy } from '../transport/requests.ts'
+import { pollMs } from '../transport/retries.ts'
+import { childOf } from '../transport/signals.ts'
+import { isUnsent } from '../transport/unreachable.ts'
 import type { MessageState } from '../json/replies.ts'
 import { type Entry, idsOf, type Part } from './entry.ts'
 import { isAfterFailure, type Link, patienceMs, requestBytesMax, shakeHands } from './link.ts'

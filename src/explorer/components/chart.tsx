@@ -1,7 +1,7 @@
 // Time to finality over the last five minutes: a chart with one point per block, and a table of percentiles.
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import { phasePercentiles, timeToFinality } from '../logic/stats.ts'
 import { hrefOf } from '../logic/routes.ts'
 import { nodeNow } from '../data/clock.ts'

@@ -1,6 +1,6 @@
 // Layout components and formatters shared by all views.
 import type { ComponentChildren } from 'preact'
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import { isConfined, validators } from '../data/feed.ts'
 import { shownIds, shownNamespaces } from '../data/shown.ts'
 import { shortId, shortName, visibleName } from '../logic/names.ts'

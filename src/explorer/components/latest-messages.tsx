@@ -1,7 +1,7 @@
 // The latest messages, newest first, refreshed no faster than people can read. Requests to open and answers are
 // left out: the row of their sealed message shows the result.
 import { signal } from '@preact/signals'
-import { isOpeningTraffic } from '../../codec/index.ts'
+import { isOpeningTraffic } from '../../core/codec/index.ts'
 import { NodeError } from '../data/api.ts'
 import { loadBlock, loadSummaries } from '../data/blocks.ts'
 import { blocks, finalHeight, firstHeight } from '../data/feed.ts'

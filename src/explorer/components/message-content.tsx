@@ -1,6 +1,6 @@
 // Displays a message's content. The worker verifies its sender, decodes protocol messages and opens sealed ones.
 import { useMemo } from 'preact/hooks'
-import type { Message } from '../../types/index.ts'
+import type { Message } from '../../core/types/index.ts'
 import { type FoundOpening, searchedMax, watchOpening } from '../data/openings.ts'
 import { verify } from '../data/verifier.ts'
 import { type Content, isStructured } from '../logic/content.ts'

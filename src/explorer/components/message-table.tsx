@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
-import { peekSealed } from '../../sealed/scheme.ts'
+import { decodeEnvelope, isOpeningTraffic } from '../../core/codec/index.ts'
+import { peekSealed } from '../../client/sealed/scheme.ts'
 import { isConfined } from '../data/feed.ts'
 import { senders } from '../data/senders.ts'
 import { timeText } from '../logic/times.ts'

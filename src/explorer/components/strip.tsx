@@ -1,5 +1,5 @@
 // The block strip: the height in progress on the left, then final blocks, newest first.
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import { blocks, live, status, validators } from '../data/feed.ts'
 import type { HeightSummary, LiveView } from '../data/replies.ts'
 import { hrefOf } from '../logic/routes.ts'

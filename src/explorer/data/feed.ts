@@ -1,7 +1,7 @@
 // The explorer's live state: what the node reports, and what has been verified. Views read these signals; only this
 // file writes them. Polling the status keeps them current. The live stream makes updates faster, but nothing relies on it.
 import { batch, computed, signal } from '@preact/signals'
-import { sleep } from '../../client/core/signals.ts'
+import { sleep } from '../../client/transport/signals.ts'
 import type { AccountReply, NodeStatus } from '../../client/index.ts'
 import type { TrustedBlock } from '../../proofs/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'

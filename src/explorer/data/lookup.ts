@@ -1,10 +1,10 @@
 // Resolves searches that need requests to the node.
 import { ClientError } from '../../client/index.ts'
 import { withoutRequestHeader } from '../../client/consumer/content.ts'
-import { bytesToHex, decodeEnvelope, maxNamespaceBytes } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/portable/index.ts'
+import { bytesToHex, decodeEnvelope, maxNamespaceBytes } from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/portable/index.ts'
 import type { ProvenKey, Verdict } from '../../proofs/index.ts'
-import { keyOfData } from '../../trie/verify.ts'
+import { keyOfData } from '../../core/trie/verify.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { bytesOfInput } from '../logic/message-text.ts'
 import type { Route } from '../logic/routes.ts'

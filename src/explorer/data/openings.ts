@@ -1,5 +1,5 @@
 // Searches a namespace for the answers that open its sealed messages. The explorer never sends a request to open.
-import { decodeAnswer, type SealedAnswer } from '../../codec/index.ts'
+import { decodeAnswer, type SealedAnswer } from '../../core/codec/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Opening, OpeningJob } from '../logic/opening.ts'
 import { nodeNow } from './clock.ts'

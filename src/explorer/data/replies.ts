@@ -1,10 +1,10 @@
 // Response types that `diseq/client` does not export, or not in full; see /openapi.json.
-import type { DelaysView, ProgressView } from '../../api/node-views.ts'
+import type { DelaysView, ProgressView } from '../../node/api/node-views.ts'
 import type * as client from '../../client/index.ts'
-import type { FaultModel, MessageJson } from '../../types/index.ts'
+import type { FaultModel, MessageJson } from '../../core/types/index.ts'
 
-export type { HeightSummary, OperatorView, PeerView, Phase } from '../../api/node-views.ts'
-export type { OrderReply } from '../../types/index.ts'
+export type { HeightSummary, OperatorView, PeerView, Phase } from '../../node/api/node-views.ts'
+export type { OrderReply } from '../../core/types/index.ts'
 
 export interface LiveView extends Omit<ProgressView, 'phaseMs' | 'connected'> {
   readonly finalHeight: number

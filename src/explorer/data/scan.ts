@@ -1,7 +1,7 @@
 // Reads the chain backwards, because nodes have no index by content. The result is unverified: the view that it leads to
 // verifies it.
 import { type BlockReply, fromBase64 } from '../../client/index.ts'
-import type { MessageJson } from '../../types/index.ts'
+import type { MessageJson } from '../../core/types/index.ts'
 import type { Route } from '../logic/routes.ts'
 import { getJson, NodeError } from './api.ts'
 import { finalHeight, firstHeight } from './feed.ts'

@@ -1,7 +1,7 @@
 // The reader's list of senders. It is stored in the browser, for each chain, and never sent to the node.
 import { computed, signal } from '@preact/signals'
 import { parseSendersWith, type Senders } from '../../client/signing/senders.ts'
-import { decodeText } from '../../codec/index.ts'
+import { decodeText } from '../../core/codec/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 import { genesis } from './feed.ts'
 import { verify } from './verifier.ts'

@@ -1,6 +1,6 @@
 // Submits the message of the send form, and repeats a request whose outcome is unknown.
-import { sleep } from '../../client/core/signals.ts'
-import { maxNamespaceBytes, toBase64 } from '../../codec/index.ts'
+import { sleep } from '../../client/transport/signals.ts'
+import { maxNamespaceBytes, toBase64 } from '../../core/codec/index.ts'
 import { NodeError, NoReply, postMessage } from './api.ts'
 import { type Draft, kept } from './reload.ts'
 

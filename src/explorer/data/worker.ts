@@ -1,6 +1,6 @@
 // Verifies proofs in a web worker. Each signature takes milliseconds, which would block the UI.
 
-import { isValidPublicKey } from '../../crypto/portable/index.ts'
+import { isValidPublicKey } from '../../core/crypto/portable/index.ts'
 import type { Trust } from '../../proofs/index.ts'
 import {
   type Proven,
@@ -12,8 +12,8 @@ import {
   verifySets,
   verifySpans,
 } from '../../proofs/index.ts'
-import { thresholdsOf } from '../../quorum/index.ts'
-import type { Message } from '../../types/index.ts'
+import { thresholdsOf } from '../../core/quorum/index.ts'
+import type { Message } from '../../core/types/index.ts'
 import { type VerifiedBlock, verifyBlock } from '../logic/blocks.ts'
 import { type Content, decodeContent } from '../logic/content.ts'
 import { type Opening, type OpeningJob, openSealed } from '../logic/opening.ts'

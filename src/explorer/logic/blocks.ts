@@ -1,11 +1,11 @@
 // Verifies a block against its signed header. A block can hold 10,000 messages, so this runs in the worker and returns
 // only the messages on screen.
 import { type BlockReply, fromBase64 } from '../../client/index.ts'
-import { messageIdOf } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/portable/index.ts'
+import { messageIdOf } from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/portable/index.ts'
 import { type Trust, verifyHeaders } from '../../proofs/index.ts'
-import { sequenceRoot } from '../../sequencing/roots.ts'
-import type { MessageId } from '../../types/index.ts'
+import { sequenceRoot } from '../../core/sequencing/roots.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import type { Rejection } from './rejection.ts'
 
 export interface ShownBlock {

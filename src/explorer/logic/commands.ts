@@ -1,5 +1,5 @@
 // The shell commands and client code that are equivalent to a view's request.
-import { escapeName } from '../../client/core/names.ts'
+import { escapeName } from '../../client/transport/names.ts'
 import { toBase64 } from '../../client/index.ts'
 import { namespacePaths, spansPath } from '../../client/json/paths.ts'
 import { escapeControls } from '../../util/visible-text.ts'

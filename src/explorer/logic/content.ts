@@ -9,10 +9,10 @@ import {
   decodeSetChange,
   messageIdOf,
   sealedKindOf,
-} from '../../codec/index.ts'
-import { namesOf } from '../../membership/names.ts'
+} from '../../core/codec/index.ts'
+import { namesOf } from '../../state/membership/names.ts'
 import type { Trust } from '../../proofs/index.ts'
-import type { Message, SetChange, SetPlan } from '../../types/index.ts'
+import type { Message, SetChange, SetPlan } from '../../core/types/index.ts'
 import { visibleName } from './names.ts'
 import { timeText } from './times.ts'
 

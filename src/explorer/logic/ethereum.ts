@@ -1,5 +1,5 @@
 // Summarizes a signed Ethereum transaction. The bytes must be exactly one transaction.
-import { bytesToHex } from '../../codec/index.ts'
+import { bytesToHex } from '../../core/codec/index.ts'
 
 type Item = Uint8Array | readonly Item[]
 

@@ -1,6 +1,6 @@
 // Expands a Merkle inclusion proof into its intermediate hashes (RFC 9162, section 2.1.3.2).
-import { bytesToHex, hexToBytes } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/portable/index.ts'
+import { bytesToHex, hexToBytes } from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/portable/index.ts'
 
 export interface MerkleStep {
   /** Undefined for the leaf. */

@@ -1,5 +1,5 @@
 // Formats message data for display. The data is untrusted, so the result is always plain text, truncated if long.
-import { bytesToHex } from '../../codec/index.ts'
+import { bytesToHex } from '../../core/codec/index.ts'
 import { hexToBytes } from '../../util/hex.ts'
 import { escapeInvisible, isPrintable } from '../../util/visible-text.ts'
 import { describeTransaction } from './ethereum.ts'

@@ -1,9 +1,9 @@
 // Opens a sealed message from the answers that the node returns. Each share is verified, so a node can withhold the
 // content but cannot forge it.
-import type { SealedAnswer } from '../../codec/index.ts'
+import type { SealedAnswer } from '../../core/codec/index.ts'
 import type { Trust } from '../../proofs/index.ts'
-import { type Misplacement, type Outcome, tallyOf } from '../../sealed/tally.ts'
-import type { Message } from '../../types/index.ts'
+import { type Misplacement, type Outcome, tallyOf } from '../../client/sealed/tally.ts'
+import type { Message } from '../../core/types/index.ts'
 
 export interface OpeningJob {
   readonly message: Message

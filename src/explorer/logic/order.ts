@@ -6,12 +6,12 @@ import {
   decodePoolCommitment,
   encodeCommitments,
   hexToBytes,
-} from '../../codec/index.ts'
-import { sha256, vrfOutputOf } from '../../crypto/portable/index.ts'
-import type { Thresholds } from '../../quorum/index.ts'
-import { batchesHash } from '../../sequencing/header.ts'
-import { orderBatches } from '../../sequencing/order.ts'
-import type { BatchId, Hash, PoolCommitment } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import { sha256, vrfOutputOf } from '../../core/crypto/portable/index.ts'
+import type { Thresholds } from '../../core/quorum/index.ts'
+import { batchesHash } from '../../core/sequencing/header.ts'
+import { orderBatches } from '../../core/sequencing/order.ts'
+import type { BatchId, Hash, PoolCommitment } from '../../core/types/index.ts'
 import type { OrderReply } from '../data/replies.ts'
 import type { Rejection } from './rejection.ts'
 

@@ -1,5 +1,5 @@
 // Turns the text in the search box into suggestions, and decides what Enter opens.
-import { encodeMessage } from '../../codec/index.ts'
+import { encodeMessage } from '../../core/codec/index.ts'
 import { shortId, shortName, visibleName } from './names.ts'
 import type { Route } from './routes.ts'
 import { timeOf, timeText } from './times.ts'

@@ -1,5 +1,5 @@
 // Prints times in the user's locale, and reads them back.
-import { parseDateOrTime } from '../../codec/index.ts'
+import { parseDateOrTime } from '../../core/codec/index.ts'
 
 /** With these, every locale's text has the same numbers. */
 const common = { calendar: 'gregory', numberingSystem: 'latn' } as const

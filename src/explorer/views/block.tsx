@@ -1,6 +1,6 @@
 // One block: its verification result, leader, signers, timing and messages.
 import { useState } from 'preact/hooks'
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import {
   Card,
   countOf,

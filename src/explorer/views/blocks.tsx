@@ -1,5 +1,5 @@
 // The list of blocks, newest first. The first page is the verified live feed.
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import {
   ageOf,
   BlockLink,

@@ -1,6 +1,6 @@
 // The node that serves the explorer: alarms, identity, storage and peers for everyone; the log level for local users.
 import type { NodeStatus } from '../../client/index.ts'
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import {
   Card,

@@ -1,5 +1,5 @@
 // Pending messages: their age, and the validators whose pool commitments list them.
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import {
   Card,
   countOf,

@@ -1,5 +1,5 @@
 // Validators: voting power, participation in the last 100 blocks, and evidence of double-signing.
-import { durationOf } from '../../codec/index.ts'
+import { durationOf } from '../../core/codec/index.ts'
 import { AwaitingRequests } from '../components/awaiting-requests.tsx'
 import {
   Badge,

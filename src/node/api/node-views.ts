@@ -1,257 +1,231 @@
-// Assembles the views of a running node that the API, the metrics and the operator log read.
+// Types for a node's state as exposed by the API: status, peers and consensus progress.
+import type {
+  BlockId,
+  FaultModel,
+  Height,
+  NodeStatus,
+  PeerId,
+  PeerReply,
+  SigningStatus,
+  TimeMs,
+  ValidatorIndex,
+  View,
+} from '../../core/types/index.ts'
 
-import { basename, join } from 'node:path'
-import { Bookmark } from '../../storage/index.ts'
-import type { PublicKey } from '../../types/index.ts'
-import {
-  type ApiPorts,
-  type ApiServer,
-  type GrowthView,
-  ReadBudget,
-  readMemoryBytes,
-  type WarningView,
-  WriteBudget,
-} from '../../api/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
-import { accountsPathOf } from '../../home/config.ts'
-import { genesisTimeProblem } from '../../home/genesis-time.ts'
-import { WriteWatch, watchWrites } from '../accounts/write-watch.ts'
-import { systemClock } from '../clock.ts'
-import { budgetShare } from '../memory-limit.ts'
-import { createTransport } from '../network-ports.ts'
-import type { OpenChain } from '../open-chain.ts'
-import type { OpenHome } from '../open-home.ts'
-import { type RequestPorts, requestPorts } from '../request-ports.ts'
-import { type Budgets, totalOf } from '../servers.ts'
-import { createReceiptSigner } from '../signing/own-keys.ts'
-import { softwareVersion } from '../version.ts'
-import { type ApiViewOptions, apiView } from './api-view.ts'
-import { BackupWatch } from '../health/backup-watch.ts'
-import { ChainTimes } from '../health/chain-times.ts'
-import { Disks } from '../health/disk-forecast.ts'
-import { LagWatch, releaseProblem } from '../health/sync-status.ts'
-import { LostBlocks } from '../health/lost-blocks.ts'
-import { UnopenedMessages } from '../unopened-messages.ts'
-import { membershipOf, retiredKeyOf } from './membership-view.ts'
-import { watchForOperator } from '../health/operator-log.ts'
-import { PendingKeys } from './trie-view.ts'
-import {
-  accountWarnings,
-  closedWarnings,
-  denialWarnings,
-  duplicateWarnings,
-  permissionWarnings,
-} from '../health/permissions-view.ts'
-import { ProofMaker } from '../proofs/proof-maker.ts'
-import { Stranding } from '../health/stranding.ts'
-import { entryWarnings } from '../health/refused-entries.ts'
+/** What each code of `SigningView` means. */
+export const signingCodeMeanings = {
+  signing: 'signing normally',
+  convicted: 'signing, but last in the leader order, because the chain holds evidence that it double-signed',
+  follows: 'not a validator',
+  'catching-up': 'behind its peers',
+  'record-missing': 'its signing record is missing',
+  'record-older': 'its signing record is stale',
+  'used-elsewhere': 'another process is signing with its key',
+  'awaits-others': 'asking peers for its previous signatures',
+  'awaits-height': 'signs from a later block',
+  'blocks-missing': 'its database lacks blocks that it signed, and no other validator has them',
+  'signer-away': 'its remote signer is unreachable',
+  'stands-by': 'a standby, whose remote signer is serving another node',
+  away: 'in the synchronous model, checking with the other validators after a pause or a disconnection',
+  forked: 'in the synchronous model, two blocks are final at one height',
+  outdated: 'the chain uses a newer protocol than its release supports',
+  absent: 'another validator that is offline, or whose signature is missing from recent blocks',
+  unknown: 'another validator, with too few blocks to tell',
+} as const
 
-interface NodeViews {
-  readonly ports: ApiPorts
-  readonly budgets: Budgets
-  /** Starts the operator log. Returns a function that stops it. */
-  readonly watch: (httpAddress: string) => () => void
+export const signingCodes = Object.keys(signingCodeMeanings) as (keyof typeof signingCodeMeanings)[]
+
+export interface SigningView extends SigningStatus {
+  readonly code: (typeof signingCodes)[number]
+  readonly obstacleCode?: (typeof signingCodes)[number]
 }
 
-/** @param servers the API servers started so far. */
-export function createViews(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
-  const { genesis, genesisText, store, localIdentity, role, config, metrics, parts, log } = home
-  const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
-  const pendingKeys = new PendingKeys(replica.mempool, sha256)
-  replica.onPooled((ids) => pendingKeys.add(ids))
-  replica.onFinal((event) => heights.onFinal(event))
-  replica.onFinal(({ removedBatches }) => pendingKeys.remove(removedBatches))
-  const budgets = createBudgets(chain)
-  const startedAt = Date.now()
-  presence.start()
-  parts.add(() => presence.stop())
-  replica.onFinal(({ height, final: { finalization } }) => {
-    if (height >= replica.bestKnownHeight && replica.head.state.time >= startedAt)
-      presence.noteVoters(finalization.signatures.map(({ validator }) => validator))
-  })
-  const { lost, stranding } = watchMissingBlocks(home, chain)
-  const requests = requestPorts(home, chain)
-  const writeWatch = new WriteWatch()
-  const view: ApiViewOptions = {
-    genesis,
-    genesisText,
-    replica,
-    network,
-    store,
-    synchrony,
-    heights,
-    attendance,
-    presence,
-    delays: chain.delays,
-    pendingKeys,
-    ...watchGrowth(home, chain),
-    log,
-    trie: replica.trie,
-    namespaces: home.namespaces,
-    lost,
-    stranding,
-    stall: home.stall,
-    writeWatch,
-    accounts: chain.accounts,
-    unrepaired: () => [
-      ...(lost.isRebuilding() ? ['the whole database'] : []),
-      ...store.repairs.unrepaired,
-      ...[...store.repairs.unreadable].map((path) => `${basename(path)}, which cannot be read`),
-    ],
-    elapsedMs: () => performance.now(),
-    lag: new LagWatch(() => performance.now()),
-    poolMaxBytes: config.poolMaxBytes,
-    validatorName: config.validatorName,
-    // `home.old` is a damaged database that was moved aside. If it was pruned, its replacement starts with a state sync.
-    usesStateSync: config.history !== 'all' || (home.old?.firstHeight ?? 1) > 1,
-    signing: role.signing,
-    signingProblem: role.problem,
-    ...requests,
-    warnings: () => [
-      ...warningsOf(home, { ...chain, ...requests }, { isReady: () => ports.readiness().isReady }),
-      ...chain.watches.flatMap((watch) => watch.warnings()),
-      ...writeWatch.warnings(),
-    ],
-    ...watchKeys(home, chain, () => ports.readiness().isReady),
-    version: softwareVersion(),
-    startedAt,
-    proofs: new ProofMaker({
-      store,
-      trie: replica.trie,
-      sha256,
-      receiptSigner: createReceiptSigner(localIdentity),
-      clock: systemClock,
-    }),
-    statusOf: (peer) => replica.statusOf(peer),
-    metricsText: () => metrics.text(),
-  }
-  replica.onFinal((event) => view.proofs.blocks.noteFinal(event))
-  const ports = apiView(view)
-  watchWrites(writeWatch, replica, ports, { peerId: network.peerId, parts })
-  metrics.attach({
-    ...view,
-    clockAheadMs: () => clocks.aheadMs,
-    isReady: () => ports.readiness().isReady,
-    status: () => ports.status(),
-    streamFigures: () => totalOf(servers),
-    readFigures: () => budgets.readBudget.figures(),
-    writeFigures: () => budgets.writeBudget.figures(),
-  })
-  return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+export interface PeerView extends PeerReply {
+  readonly direction: 'inbound' | 'outbound'
+  /** Round-trip time of the latest ping or request; null before the first. */
+  readonly latencyMs: number | null
 }
 
-/** Reports for how long the node's present key and its retired ones are needed. */
-function watchKeys(
-  { genesis, role, retiredKeys, store, paths, log, parts }: OpenHome,
-  { replica }: OpenChain,
-  isReady: () => boolean,
-): Pick<ApiViewOptions, 'membership' | 'retiredKeys'> {
-  const { sets, attesting } = replica
-  const bookmarkOf = (validator: number) => new Bookmark(join(paths.database, `sealed-${validator}`))
-  const watch = (votingKey: PublicKey) => {
-    const unopened = new UnopenedMessages({ genesis, votingKey, sets, store, bookmarkOf, log })
-    replica.onFinal(() => unopened.wake())
-    parts.add(() => unopened.stop())
-    unopened.wake()
-    return () => ({
-      sets,
-      votingKey,
-      handover: attesting.lists.handoverOf(votingKey),
-      unopened: unopened.state,
-    })
-  }
-  const own = watch(role.keys.votingKey)
-  const retired = retiredKeys.map(({ key, ...rest }) => ({ ...rest, needs: key && watch(key.votingKey) }))
-  return {
-    membership: () =>
-      membershipOf({
-        ...own(),
-        isValidator: replica.validator !== undefined,
-        finalHeight: replica.head.state.height,
-        leaving: replica.leaving,
-      }),
-    retiredKeys: () =>
-      retired
-        .filter(({ isDeleted }) => !isDeleted())
-        .map(({ name, needs }) => retiredKeyOf(name, needs && { ...needs(), isSynced: isReady() })),
-  }
+type StatusField<Name extends keyof NodeStatus> = NonNullable<NodeStatus[Name]>
+
+export type AlarmView = StatusField<'alarms'>[number]
+export type BackupView = StatusField<'backup'>
+export type GuardsView = StatusField<'guards'>
+export type HealthView = StatusField<'health'>
+export type MembershipView = StatusField<'membership'>
+export type RetiredKeyView = StatusField<'retiredKeys'>[number]
+export type MemoryView = StatusField<'memory'>
+export type SynchronyView = StatusField<'synchrony'>
+/** How fast the chain grows, and how much of it the node keeps. */
+export type GrowthView = Pick<NodeStatus, 'firstBlockTime' | 'blocksPerDay' | 'history' | 'disk' | 'backup'>
+
+/** An open change request that needs a command from this node's operator. */
+export interface AwaitingRequestView extends Required<StatusField<'changeRequests'>[number]> {
+  /** `switch-keys`: the request lacks only this home's new keys, which its node does not use yet. */
+  readonly action: 'sign' | 'switch-keys' | 'submit'
 }
 
-function watchMissingBlocks({ old, role, config, log, parts }: OpenHome, { replica, network }: OpenChain) {
-  const { signing, missingBlock: saved } = role
-  const lost = new LostBlocks({ replica, old, signing, saved, elapsedMs: systemClock.elapsedMs })
-  const transport = createTransport(network)
-  const stranding = new Stranding({
-    replica,
-    transport,
-    history: config.history,
-    lost,
-    log,
-    clock: systemClock,
-  })
-  parts.add(stranding.start())
-  return { lost, stranding }
+export interface ChangeRequestsView {
+  /** The last block whose requests are included. */
+  readonly height: Height
+  readonly requests: readonly {
+    readonly id: string
+    /** Makes the commands of release 0.9.0 refuse an id's first 20 digits, which two requests can share. */
+    readonly needsWholeId: true
+    readonly state: 'open' | 'expired' | 'applied' | 'superseded'
+    readonly summary: string
+    readonly until: TimeMs
+    readonly signers: readonly ValidatorIndex[]
+    /** The request with its signatures, in base64. */
+    readonly data: string
+  }[]
 }
 
-function createBudgets({ replica }: OpenChain): Budgets {
-  const readBudget = new ReadBudget({ memoryBytes: readMemoryBytes * budgetShare() })
-  replica.onFinal(({ height }) => readBudget.noteBlock(height))
-  return { readBudget, writeBudget: new WriteBudget() }
+/** The status, except for its readiness and its pool, which the route adds. */
+export interface StatusView extends Omit<NodeStatus, 'isReady' | 'reason' | 'reasonCode' | 'pool'> {
+  readonly faultModel: FaultModel
+  readonly signing: SigningView
+  readonly changeRequests?: readonly AwaitingRequestView[]
+  readonly warnings: readonly WarningView[]
 }
 
-function watchGrowth(
-  home: OpenHome,
-  { replica }: OpenChain,
-): Pick<ApiViewOptions, 'disk' | 'growth' | 'backups'> {
-  const { store, config, parts } = home
-  const disk = Disks.of([home.home, home.paths.database])
-  disk.start()
-  parts.add(() => disk.stop())
-  const times = new ChainTimes({ replica, store, nowMs: Date.now })
-  parts.add(times.start())
-  const backups = new BackupWatch(home.home, accountsPathOf(home.home, config))
-  parts.add(backups.start())
-  const growth = (): GrowthView => {
-    const { firstBlockTime, blocksPerDay } = times
-    return {
-      firstBlockTime,
-      blocksPerDay,
-      history: config.history,
-      disk: disk.firstToFill,
-      backup: backups.view,
+/** How long a validator has lately taken, as another validator sees it. */
+export interface DelaysView {
+  /** Whether it is much slower than the other validators, or misses most of its turns. */
+  readonly isSlow: boolean
+  /** Median time from a quorum's pool commitments to its proposal. */
+  readonly proposalMs: number | null
+  /** Median time from a proposal to its vote. */
+  readonly voteMs: number | null
+  /** Its latest turns as the first leader of a height, and how many of them ended before its proposal arrived. */
+  readonly turns: number
+  readonly missedTurns: number
+}
+
+export const warningCodes = [
+  /** The chain uses, or is scheduled to use, a newer protocol than this release supports. */
+  'outdated',
+  'clock-behind',
+  'clock-ahead',
+  'genesis-in-future',
+  'genesis-in-past',
+  /** Only in the synchronous model. */
+  'delays-near-bound',
+  'delays-above-bound',
+  /** Only on a permissioned node. */
+  'open-peer',
+  'former-validator-allowed',
+  'validators-unconfirmed',
+  /** Only on a closed node: a validator has left, and entries without an owner may be its operator's. */
+  'access-unconfirmed',
+  /** This node denies a validator that has voting power, or that a signed request would give some. */
+  'validator-denied',
+  /** A validator has signed an invalid change request, or too many. */
+  'request-junk',
+  /** Two processes use the peer id of a validator, a listed peer or an account. */
+  'duplicate-peer',
+  /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */
+  'reload-failed',
+  'restart-required',
+  'setting-ignored',
+  'accounts-bypassed',
+  /** Only on a closed node: an account has several tokens, as it does until `accounts rotate --finish`. */
+  'old-tokens-valid',
+  /** Only on a validator with accounts. */
+  'validator-without-accounts',
+  /** Only on a follower. */
+  'writes-not-accepted',
+] as const
+
+export interface WarningView {
+  readonly code: (typeof warningCodes)[number]
+  /** The problem and its remedy, in one sentence. */
+  readonly reason: string
+}
+
+export const notReadyCodes = [
+  'catching-up',
+  'no-validators',
+  'no-quorum',
+  /** Two blocks are final at one height, and the operator must choose (synchronous model). */
+  'forked',
+  /** The chain uses a newer protocol than this release supports. */
+  'outdated',
+  /** A write has been in progress for seconds. */
+  'disk-stalled',
+] as const
+export type NotReadyCode = (typeof notReadyCodes)[number]
+
+export type Readiness =
+  | { readonly isReady: true }
+  /** The reason, as a sentence and as a machine-readable code. `remedy` replaces that of the code's alarm. */
+  | {
+      readonly isReady: false
+      readonly reason: string
+      readonly code: NotReadyCode
+      readonly remedy?: string
+      /** Whether it knows of blocks that it lacks, whatever the reason. */
+      readonly isBehind?: boolean
+      /** Whether enough validators confirm that it lacks no block, as during a halt. */
+      readonly isAtTip?: boolean
     }
-  }
-  return { disk, growth, backups }
+
+export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
+export type LogLevel = (typeof logLevels)[number]
+
+/** Node state that only the operator may see. */
+export interface OperatorView {
+  /** Multiaddrs at which peers can dial this node. */
+  readonly p2pAddresses: readonly string[]
+  readonly alarms: readonly AlarmView[]
+  /** Validators and bootstrap peers whose last dial failed. */
+  readonly unreachable: readonly {
+    readonly peerId: PeerId | null
+    readonly validator: ValidatorIndex | null
+    readonly address: string
+    readonly reason: string
+  }[]
+  /** The latest peers that this node refused, newest first. */
+  readonly refused: readonly { readonly peerId: PeerId; readonly host: string; readonly time: TimeMs }[]
+  readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
+  readonly logLevel: LogLevel
 }
 
-function warningsOf(
-  { genesis, role }: OpenHome,
-  { replica, network, clocks, synchrony, accounts, changeRequests }: OpenChain & RequestPorts,
-  { isReady }: { readonly isReady: () => boolean },
-): WarningView[] {
-  const { height, time } = replica.head.state
-  // A node that is not ready may simply not know of any blocks yet.
-  const isUnused = height === 0 && isReady()
-  const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
-  // A genesis time in the future pushes all block times into the future too.
-  const ofClock = clocks.problem(ofGenesis === undefined ? time : 0) ?? role.clockWarning?.()
-  const sources = { network, accounts, sets: replica.sets }
-  const isGuarded = accounts.file !== undefined && replica.validator !== undefined
-  const ofAccounts = network.guards.isClosed
-    ? closedWarnings(sources)
-    : isGuarded
-      ? accountWarnings(sources)
-      : []
-  const ofPeers = [
-    ...duplicateWarnings(sources),
-    ...permissionWarnings(sources, isReady),
-    ...denialWarnings(sources, changeRequests.open()),
-    ...changeRequests.warnings(),
-    ...entryWarnings(sources),
-    ...ofAccounts,
-  ]
-  const ofDelays = synchrony?.warnings() ?? []
-  return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays, ...ofPeers].filter(
-    (warning) => warning !== undefined,
-  )
+/** Consensus phases of a height, in order. `collect`: from the first pool commitment to a quorum of them. `propose`:
+ *  until the first proposal. `notarize`: until its notarization. `finalize`: until a quorum of finalize votes. `store`:
+ *  until the block is on disk. */
+export const phases = ['collect', 'propose', 'notarize', 'finalize', 'store'] as const
+export type Phase = (typeof phases)[number]
+
+/** Consensus progress at the current height, as seen by this node. */
+export interface ProgressView {
+  readonly height: Height
+  readonly view: View
+  readonly leader: ValidatorIndex | null
+  /** Null while the chain is idle. */
+  readonly phase: Phase | null
+  readonly phaseMs: number
+  /** Validators whose pool commitment, notarize vote and finalize vote, respectively, this node has received. */
+  readonly committed: readonly ValidatorIndex[]
+  readonly notarized: readonly ValidatorIndex[]
+  readonly finalized: readonly ValidatorIndex[]
+  /** Connected validators, including this one. */
+  readonly connected: readonly ValidatorIndex[]
+  /** Connected validators, plus those whose heartbeats or votes are relayed by peers. */
+  readonly online: readonly ValidatorIndex[]
+}
+
+/** Summary of a final block. */
+export interface HeightSummary {
+  readonly height: Height
+  readonly id: BlockId
+  readonly time: TimeMs
+  readonly view: View
+  readonly leader: ValidatorIndex
+  readonly messageCount: number
+  /** Validators whose pool commitments the leader attached, and those whose finalize votes this node stores. */
+  readonly attached: readonly ValidatorIndex[]
+  readonly voted: readonly ValidatorIndex[]
+  /** Duration of each phase on this node, in milliseconds; null for old blocks and those from block sync. */
+  readonly phases: Readonly<Partial<Record<Phase, number>>> | null
 }

@@ -2,7 +2,7 @@
 // certificate, and choose who gets each one and when, mostly near multiples of D, where a rule that waits too briefly
 // breaks. They may send its votes one by one, before it or in its place. Their proposals are timed the same way, so a
 // twin's two proposals reach different nodes at different times.
-import { encodeVoteBody, type Frame } from '../../codec/index.ts'
+import { encodeVoteBody, type Frame } from '../../core/codec/index.ts'
 import type {
   Certificate,
   CertificateSignature,
@@ -10,7 +10,7 @@ import type {
   Height,
   ValidatorIndex,
   VoteBody,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { ByzantineTools, MakeBehaviour } from '../behaviour.ts'
 import { thresholdsOfModel } from '../checks/context.ts'
 

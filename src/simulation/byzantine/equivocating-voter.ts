@@ -1,8 +1,8 @@
 // Equivocates on votes, differently for each node: votes for two blocks in one view, and both to nullify and to
 // finalize.
-import type { Frame } from '../../codec/index.ts'
-import { encodeVoteBody } from '../../codec/index.ts'
-import type { BlockId, VoteBody } from '../../types/index.ts'
+import type { Frame } from '../../core/codec/index.ts'
+import { encodeVoteBody } from '../../core/codec/index.ts'
+import type { BlockId, VoteBody } from '../../core/types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const equivocatingVoter: MakeBehaviour = ({ self, random, sign }) => {

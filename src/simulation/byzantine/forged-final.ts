@@ -7,8 +7,8 @@ import {
   encodeVoteBody,
   type FinalBlock,
   type FrameContext,
-} from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
+} from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/native/index.ts'
 import type { ByzantineTools } from '../behaviour.ts'
 
 type Tools = Pick<ByzantineTools, 'genesis' | 'random' | 'self' | 'sign'>

@@ -5,8 +5,8 @@ import {
   encodePoolCommitmentBody,
   encodeProposalBody,
   type Frame,
-} from '../../codec/index.ts'
-import { sha256Hex, toHex, vrfInput } from '../../crypto/native/index.ts'
+} from '../../core/codec/index.ts'
+import { sha256Hex, toHex, vrfInput } from '../../core/crypto/native/index.ts'
 import type {
   BatchId,
   Block,
@@ -14,7 +14,7 @@ import type {
   PoolCommitment,
   PoolCommitmentEntry,
   Proposal,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { ByzantineTools } from '../behaviour.ts'
 
 /** A pool commitment signed by the attacker. The entries may be unsorted. */

@@ -6,9 +6,9 @@ import {
   encodeFinalBlock,
   encodeFrame,
   type Frame,
-} from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
-import type { Certificate } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/native/index.ts'
+import type { Certificate } from '../../core/types/index.ts'
 import type { Behaviour, MakeBehaviour } from '../behaviour.ts'
 import { Random } from '../world/random.ts'
 import type { Workshop } from './forgery/certificates.ts'

@@ -1,5 +1,5 @@
 // Sends random bytes and frames with one flipped bit, also as answers to requests.
-import { encodeFrame } from '../../codec/index.ts'
+import { encodeFrame } from '../../core/codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import type { Random } from '../world/random.ts'
 

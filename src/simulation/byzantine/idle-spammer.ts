@@ -1,5 +1,5 @@
 // Tries to keep an idle network busy, with votes and commitments for the next height when there is nothing to order.
-import { encodeVoteBody } from '../../codec/index.ts'
+import { encodeVoteBody } from '../../core/codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 

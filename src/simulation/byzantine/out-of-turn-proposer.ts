@@ -1,7 +1,7 @@
 // Proposes out of turn at the current height: re-signs other leaders' blocks as its own proposals, without the
 // certificates that would justify them. In its own views it does this instead of making a real proposal.
-import { encodeProposalBody } from '../../codec/index.ts'
-import type { Proposal } from '../../types/index.ts'
+import { encodeProposalBody } from '../../core/codec/index.ts'
+import type { Proposal } from '../../core/types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const outOfTurnProposer: MakeBehaviour = ({ self, sign, random, others, sendFrame, replica }) => {

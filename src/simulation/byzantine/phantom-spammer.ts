@@ -1,5 +1,5 @@
 // Lists nonexistent batches with the earliest possible receive times, so that they come first in every inclusion queue.
-import { rulesOf } from '../../codec/index.ts'
+import { rulesOf } from '../../core/codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith, phantoms } from './forged.ts'
 

@@ -1,6 +1,6 @@
 // A starvation attack: floods the inclusion queue with its own batches and lists nothing else. A validator that listed
 // only that queue would never list an honest batch again.
-import { rulesOf } from '../../codec/index.ts'
+import { rulesOf } from '../../core/codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 

@@ -1,6 +1,6 @@
 // A replay attack: resends old frames, its own and others', such as votes, proposals and certificates from past
 // heights.
-import type { Frame } from '../../codec/index.ts'
+import type { Frame } from '../../core/codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 
 const keptMax = 2_000

@@ -1,6 +1,6 @@
 // Makes the honest validators fetch data, then times, pads or withholds its replies, and sends requests for data that
 // it has (protocol §4). Like staller.ts it is one behavior with parameters, which slowness/search.ts tunes.
-import { encodeRecord } from '../../network/inbound.ts'
+import { encodeRecord } from '../../node/network/inbound.ts'
 import type { Behaviour, ByzantineTools } from '../behaviour.ts'
 import type { Tactics } from '../scenario.ts'
 import { frameBytes } from '../world/reply-pieces.ts'

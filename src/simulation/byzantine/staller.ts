@@ -1,7 +1,7 @@
 // Slows the chain without leaving evidence (protocol V10). One behavior with parameters, so that a search can combine
 // its tactics (slowness/search.ts). It sees whom the honest validators distrust, which a real attacker has to estimate.
-import { encodeVoteBody, type Frame } from '../../codec/index.ts'
-import type { Height, Proposal } from '../../types/index.ts'
+import { encodeVoteBody, type Frame } from '../../core/codec/index.ts'
+import type { Height, Proposal } from '../../core/types/index.ts'
 import type { Behaviour, ByzantineTools, MakeBehaviour } from '../behaviour.ts'
 import type { Tactics } from '../scenario.ts'
 import type { Random } from '../world/random.ts'

@@ -1,9 +1,9 @@
 // In the later views that it leads, proposes a valid block that the certificates may not justify (P4, P5): a new one
 // although an earlier view was not nullified, or an old one that was never notarized. It attaches the latest
 // nullifications, so only a voter that examines every earlier view can tell.
-import { frameKindOf, maxJustification } from '../../codec/index.ts'
-import type { CoreState } from '../../consensus/index.ts'
-import type { Block, Proposal } from '../../types/index.ts'
+import { frameKindOf, maxJustification } from '../../core/codec/index.ts'
+import type { CoreState } from '../../core/consensus/index.ts'
+import type { Block, Proposal } from '../../core/types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { ownBlock, ownProposal } from './forged.ts'
 

@@ -3,9 +3,9 @@
 // neither a finalization nor a nullification, so the network can only continue from the notarization that this vote
 // completed. After a restart, which it treats as a network-wide power failure, it withholds that vote, leaving the
 // others to rely on what they persisted.
-import { encodeVoteBody, type Frame } from '../../codec/index.ts'
-import { leaderOf } from '../../consensus/index.ts'
-import type { ValidatorIndex, VoteBody } from '../../types/index.ts'
+import { encodeVoteBody, type Frame } from '../../core/codec/index.ts'
+import { leaderOf } from '../../core/consensus/index.ts'
+import type { ValidatorIndex, VoteBody } from '../../core/types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { thresholdsOfModel } from '../checks/context.ts'
 

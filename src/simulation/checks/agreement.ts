@@ -1,8 +1,8 @@
 // Checks agreement (invariant 1 and part of 3): all honest nodes finalize the same blocks, without gaps, each with a
 // quorum's finalization. The other checks use the chain that this one records.
-import { encodeVoteBody, type FinalBlock } from '../../codec/index.ts'
-import { signingInput } from '../../crypto/native/index.ts'
-import type { BatchId, BlockId, Finalization, Height, MessageId } from '../../types/index.ts'
+import { encodeVoteBody, type FinalBlock } from '../../core/codec/index.ts'
+import { signingInput } from '../../core/crypto/native/index.ts'
+import type { BatchId, BlockId, Finalization, Height, MessageId } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 
 interface ChainBlock extends FinalBlock {

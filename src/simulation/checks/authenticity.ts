@@ -3,8 +3,8 @@
 // judge is the log of all signatures that the run has made. This file shares no code with network/frames, the codec or
 // the quorum arithmetic: it encodes the signed bytes itself, from protocol §2.
 import { hash } from 'node:crypto'
-import type { FinalBlock } from '../../codec/index.ts'
-import type { Input, Output, Voters } from '../../consensus/index.ts'
+import type { FinalBlock } from '../../core/codec/index.ts'
+import type { Input, Output, Voters } from '../../core/consensus/index.ts'
 import type {
   Batch,
   Block,
@@ -20,7 +20,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
   View,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { SignatureLog } from '../signature-log.ts'
 import type { CheckContext, Frame } from './context.ts'
 import type { SetTracker } from './set-tracker.ts'

@@ -1,9 +1,9 @@
 // Checks bounded memory (invariant 8), as far as it is observable: a node's state for the current height stays
 // bounded.
-import type { ChainReplica } from '../../replica/index.ts'
+import type { ChainReplica } from '../../node/replica/index.ts'
 import type { CheckContext } from './context.ts'
 
-/** The bounds in consensus/state.ts, deliberately duplicated so that a change there is noticed. */
+/** The bounds in core/consensus/state.ts, deliberately duplicated so that a change there is noticed. */
 const viewsAhead = 8
 const viewsBehind = 64
 const nextHeightInputsPerValidator = 32

@@ -1,10 +1,10 @@
 // Checks block content (invariants 5 and 7, and exactly-once from 4). Recomputes every final block's content from its
 // commitments, with an independent implementation of §3.3 that shares only the encodings. Also checks the block's
 // leader, and the inclusion and ordering guarantees of §3.3, against the frames that honest validators sent.
-import { convictedBy } from '../../chain/index.ts'
-import { encodeMessage, type FinalBlock, predecessorsOf } from '../../codec/index.ts'
-import { leaderOrder } from '../../consensus/index.ts'
-import { beaconOf, sha256, sha256Hex, toHex } from '../../crypto/native/index.ts'
+import { convictedBy } from '../../core/chain/index.ts'
+import { encodeMessage, type FinalBlock, predecessorsOf } from '../../core/codec/index.ts'
+import { leaderOrder } from '../../core/consensus/index.ts'
+import { beaconOf, sha256, sha256Hex, toHex } from '../../core/crypto/native/index.ts'
 import type {
   Batch,
   BatchId,
@@ -15,7 +15,7 @@ import type {
   PoolCommitment,
   ValidatorIndex,
   View,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 
 interface RankedBatch {

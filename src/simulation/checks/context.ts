@@ -1,8 +1,8 @@
 // Types shared by all checks. Each check tests a run against one protocol invariant (§6). It uses only the frames that
 // honest nodes send, the blocks that they finalize and their disks, never their internal consensus state. Only the checks
 // of the specification (rules.ts, authenticity.ts, timeliness.ts) observe the cores' steps.
-import type { Frame } from '../../codec/index.ts'
-import type { FinalEvent } from '../../replica/index.ts'
+import type { Frame } from '../../core/codec/index.ts'
+import type { FinalEvent } from '../../node/replica/index.ts'
 import type {
   FaultModel,
   Genesis,
@@ -10,7 +10,7 @@ import type {
   ProtocolLimits,
   PublicKey,
   ValidatorIndex,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { SimulatedSchemes } from '../schemes.ts'
 
 export interface Violation {

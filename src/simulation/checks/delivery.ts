@@ -1,7 +1,7 @@
 // Checks delivery (invariant 4). Every message that an honest node accepted with 202 becomes final, unless its
 // client's expiry has passed. No message is final more often than clients sent it. At the end, all live nodes have the
 // same chain.
-import type { Height, Message, MessageId } from '../../types/index.ts'
+import type { Height, Message, MessageId } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 import { type ClientRequest, isExpired } from './requests.ts'
 

@@ -9,8 +9,8 @@ import {
   keyOfFrame,
   poolBatchKey,
   readSigningNumber,
-} from '../../storage/index.ts'
-import type { Certificate, Height, Statement, ValidatorIndex } from '../../types/index.ts'
+} from '../../state/storage/index.ts'
+import type { Certificate, Height, Statement, ValidatorIndex } from '../../core/types/index.ts'
 import type { SimulatedDisk } from '../world/disk.ts'
 import type { SimulatedRecordFile } from '../world/record-disk.ts'
 import type { CheckContext, Frame } from './context.ts'

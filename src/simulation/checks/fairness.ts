@@ -1,7 +1,7 @@
 // Checks fair order as clients see it, from acknowledgement to position: no message precedes one that any node had
 // acknowledged more than a bound before it was sent. The bound covers batching and gossip, so it depends on the network's
 // delays, and holds only while all nodes are honest and online and blocks have room.
-import type { MessageId } from '../../types/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 import type { ClientRequest } from './requests.ts'
 

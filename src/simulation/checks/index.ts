@@ -1,8 +1,8 @@
 // Runs all invariant checks of a simulation, and counts how often each was evaluated.
-import type { CoreState, Input, Output } from '../../consensus/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
-import type { ChainReplica } from '../../replica/index.ts'
-import type { BlockId, Height, ValidatorIndex } from '../../types/index.ts'
+import type { CoreState, Input, Output } from '../../core/consensus/index.ts'
+import { sha256Hex } from '../../core/crypto/native/index.ts'
+import type { ChainReplica } from '../../node/replica/index.ts'
+import type { BlockId, Height, ValidatorIndex } from '../../core/types/index.ts'
 import type { SignatureLog } from '../signature-log.ts'
 import { AgreementCheck } from './agreement.ts'
 import { AuthenticityCheck } from './authenticity.ts'

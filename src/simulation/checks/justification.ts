@@ -1,7 +1,7 @@
 // Checks the voting safety rules (protocol §3.6) from the outside. When an honest validator notarizes a block in a
 // later view, the justifying certificates must be possible: the honest votes seen, plus any that Byzantine validators
 // could add, must form a quorum. Every certificate must also be forwarded by a node that saw it.
-import type { BlockId, Certificate, Height, ValidatorIndex, View, VoteKind } from '../../types/index.ts'
+import type { BlockId, Certificate, Height, ValidatorIndex, View, VoteKind } from '../../core/types/index.ts'
 import type { CheckContext, Frame } from './context.ts'
 
 export class JustificationCheck {

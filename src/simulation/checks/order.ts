@@ -1,7 +1,7 @@
 // Checks FIFO order: messages sent to one node in one namespace become final in the order in which the node
 // acknowledged them, and in request order within a request. The protocol guarantees this only while no validator is
 // Byzantine.
-import type { Height, MessageId } from '../../types/index.ts'
+import type { Height, MessageId } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 import type { ClientRequest } from './requests.ts'
 

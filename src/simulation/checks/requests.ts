@@ -1,8 +1,8 @@
 // A client request as the delivery checks see it. They observe only requests, responses and final blocks.
-import { messageIdOf } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
-import { isReserved } from '../../sequencing/index.ts'
-import type { Height, Message, MessageId } from '../../types/index.ts'
+import { messageIdOf } from '../../core/codec/index.ts'
+import { sha256 } from '../../core/crypto/native/index.ts'
+import { isReserved } from '../../core/sequencing/index.ts'
+import type { Height, Message, MessageId } from '../../core/types/index.ts'
 
 export interface SentMessage {
   readonly id: MessageId

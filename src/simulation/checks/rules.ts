@@ -1,9 +1,9 @@
 // Checks consensus cores against the `rule` lines of spec/, from which the proofs derive agreement. A fork takes many
 // coincidences, but a broken rule takes only one. The check records what each core receives and emits at each height.
 // Of the core's state it reads only the height's context, the view and the clock.
-import { type CoreState, type Input, leaderOf, type Output, viewsAhead } from '../../consensus/index.ts'
-import { heightsKept } from '../../consensus/synchronous/later-heights.ts'
-import type { BlockId, Certificate, Height, Proposal, View } from '../../types/index.ts'
+import { type CoreState, type Input, leaderOf, type Output, viewsAhead } from '../../core/consensus/index.ts'
+import { heightsKept } from '../../core/consensus/synchronous/later-heights.ts'
+import type { BlockId, Certificate, Height, Proposal, View } from '../../core/types/index.ts'
 import { thresholdsOfModel } from './context.ts'
 import {
   closed,

@@ -1,6 +1,6 @@
 // Tracks the validators and limits at each height from the final blocks, independently of the code under test.
-import { setChangeOfMessage, validatorsNamespace } from '../../sequencing/index.ts'
-import type { Genesis, Height, ProtocolLimits, PublicKey } from '../../types/index.ts'
+import { setChangeOfMessage, validatorsNamespace } from '../../core/sequencing/index.ts'
+import type { Genesis, Height, ProtocolLimits, PublicKey } from '../../core/types/index.ts'
 import { type FinalEvent, type KnownPowers, type Report, thresholdsOfModel } from './context.ts'
 
 interface Voters {

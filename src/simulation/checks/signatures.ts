@@ -9,7 +9,7 @@ import type {
   Proposal,
   ValidatorIndex,
   Vote,
-} from '../../types/index.ts'
+} from '../../core/types/index.ts'
 import type { CheckContext, Frame } from './context.ts'
 
 interface Signed {

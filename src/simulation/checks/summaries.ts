@@ -1,7 +1,7 @@
 // Recomputes every final block's `namespacesRoot` from the definitions (protocol §3.4, NS1 to NS4). It shares no code
 // with the node, and keeps no open tables: each span is derived from its blocks when it closes.
 import { createHash } from 'node:crypto'
-import type { Height } from '../../types/index.ts'
+import type { Height } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 import type { SetTracker } from './set-tracker.ts'
 

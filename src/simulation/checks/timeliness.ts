@@ -1,7 +1,7 @@
 // Checks assumption T1 of spec/synchronous.spec: what one honest core forwards, every other has less than D later. The
 // simulated links keep that bound, so a violation means that a node dropped or delayed a frame that it needs.
-import { type CoreState, type Input, leaderOf, type Output } from '../../consensus/index.ts'
-import type { Height, Proposal } from '../../types/index.ts'
+import { type CoreState, type Input, leaderOf, type Output } from '../../core/consensus/index.ts'
+import type { Height, Proposal } from '../../core/types/index.ts'
 import type { CheckContext } from './context.ts'
 import type { CoreEvent } from './rules.ts'
 

@@ -1,7 +1,7 @@
 // Checks that no accepted message starves, however long the load lasts. A backlog may delay a message by any number of
 // blocks, so the check counts only blocks that include nothing as old as the message. A request may also carry its own
 // bound.
-import type { Height, MessageId } from '../../types/index.ts'
+import type { Height, MessageId } from '../../core/types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 import { type ClientRequest, isExpired, type SentMessage } from './requests.ts'
 

@@ -1,5 +1,5 @@
 // A combined scenario transforms an ordinary one to target a rare combination of features.
-import { defaultProtocol } from '../../codec/index.ts'
+import { defaultProtocol } from '../../core/codec/index.ts'
 import type { Fault, Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 

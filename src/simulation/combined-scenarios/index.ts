@@ -1,8 +1,8 @@
 // Scenarios that combine features which rarely interact in practice: standby nodes, era pruning, state sync of a late
 // node, database repair, lost signing records, and repeated network-wide power failures. Each is derived from an
 // ordinary scenario, so validators, limits and protocol versions change at the same time.
-import { eraLeadBlocks } from '../../sequencing/index.ts'
-import type { FaultModel } from '../../types/index.ts'
+import { eraLeadBlocks } from '../../core/sequencing/index.ts'
+import type { FaultModel } from '../../core/types/index.ts'
 import { drawSignerFaults } from '../fault-schedule.ts'
 import { withRetention } from '../retention.ts'
 import type { Fault, Scenario } from '../scenario.ts'

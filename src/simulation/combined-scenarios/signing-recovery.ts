@@ -1,7 +1,7 @@
 // The test matrix for signing recovery (protocol D6 to D11): an event, a network, with or without traffic, and
 // whatever further faults the fault model allows. Each run must end with all validators signing and a new message
 // final (operators/resuming.ts).
-import type { FaultModel } from '../../types/index.ts'
+import type { FaultModel } from '../../core/types/index.ts'
 import { falseReporterBehaviour } from '../byzantine/index.ts'
 import { thresholdsOfModel } from '../checks/context.ts'
 import type { Fault, Scenario, Submission } from '../scenario.ts'

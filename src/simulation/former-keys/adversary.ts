@@ -6,8 +6,8 @@ import {
   encodeSetsReply,
   type Frame,
   type RequestName,
-} from '../../codec/index.ts'
-import type { Height, PeerId } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import type { Height, PeerId } from '../../core/types/index.ts'
 import { Behaviours } from '../behaviours.ts'
 import { forgedFinals } from '../byzantine/forged-final.ts'
 import { peerIdOfNode } from '../genesis.ts'

@@ -1,6 +1,6 @@
 // Extends a node's chain without consensus, using the node's own block execution and whatever keys the writer holds.
 // A signature for which it lacks the key is made with another one.
-import type { ChainState } from '../../chain/index.ts'
+import type { ChainState } from '../../core/chain/index.ts'
 import {
   decodeBatch,
   encodeBatchBody,
@@ -10,12 +10,12 @@ import {
   encodeSetRequest,
   encodeVoteBody,
   type FinalBlock,
-} from '../../codec/index.ts'
-import { leaderOf } from '../../consensus/index.ts'
-import { type SigningKind, sha256, sha256Hex, signingInput, vrfInput } from '../../crypto/native/index.ts'
-import { BlockExecution, type ChainReplica } from '../../replica/index.ts'
-import { messageOfSetChange } from '../../sequencing/index.ts'
-import type { Batch, BatchId, Hash, Message, SetPlan, ValidatorSet } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import { leaderOf } from '../../core/consensus/index.ts'
+import { type SigningKind, sha256, sha256Hex, signingInput, vrfInput } from '../../core/crypto/native/index.ts'
+import { BlockExecution, type ChainReplica } from '../../node/replica/index.ts'
+import { messageOfSetChange } from '../../core/sequencing/index.ts'
+import type { Batch, BatchId, Hash, Message, SetPlan, ValidatorSet } from '../../core/types/index.ts'
 import { assert } from '../../util/assert.ts'
 import { thresholdsOfModel } from '../checks/context.ts'
 import type { SimulatedNode } from '../node.ts'

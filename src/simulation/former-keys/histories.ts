@@ -1,7 +1,7 @@
 // The real history of a long-range attack, and the forgeries that the keys of its former validators allow.
-import { defaultProtocol, eraBlocksBounds, type FinalBlock, isListable } from '../../codec/index.ts'
-import { eraLeadBlocks } from '../../sequencing/index.ts'
-import type { Batch, Checkpoint, Height, SetPlan, ValidatorSet } from '../../types/index.ts'
+import { defaultProtocol, eraBlocksBounds, type FinalBlock, isListable } from '../../core/codec/index.ts'
+import { eraLeadBlocks } from '../../core/sequencing/index.ts'
+import type { Batch, Checkpoint, Height, SetPlan, ValidatorSet } from '../../core/types/index.ts'
 import { validatorsOf } from '../genesis.ts'
 import type { SimulatedNode } from '../node.ts'
 import { type DiskImage, emptyImage } from '../world/disk.ts'

@@ -1,6 +1,6 @@
 // A long-range attack on a run's chain, after the run. Validators leave, an adversary gets all their keys and forges
 // histories, and nodes start, sync and repair their databases with that adversary as their first peer.
-import type { FinalBlock } from '../../codec/index.ts'
+import type { FinalBlock } from '../../core/codec/index.ts'
 import type { Common } from '../process.ts'
 import { forgedHistory, type History, realHistory } from './histories.ts'
 import { Stage } from './stage.ts'

@@ -1,11 +1,11 @@
 // Checks one node against the rule of trust (protocol R1 to R3). If former validators have no quorum after its own last
 // block or its checkpoint, the node is protected: it must accept nothing forged, and keep its real blocks. Any other
 // node may be fooled. A fooled node that gets such a checkpoint may stop, but must not serve its forged blocks.
-import { decodeHeader, rulesOfSet } from '../../codec/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
-import { ValidatorSets } from '../../replica/index.ts'
-import { heightKey } from '../../storage/index.ts'
-import type { Height } from '../../types/index.ts'
+import { decodeHeader, rulesOfSet } from '../../core/codec/index.ts'
+import { sha256Hex } from '../../core/crypto/native/index.ts'
+import { ValidatorSets } from '../../node/replica/index.ts'
+import { heightKey } from '../../state/storage/index.ts'
+import type { Height } from '../../core/types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Common } from '../process.ts'
 import { createVerifier } from '../verifier.ts'

@@ -1,8 +1,8 @@
 // One node under a long-range attack. Its operator restarts it, gives it checkpoints and deletes or repairs its
 // database, and after each start it reaches only the adversary at first.
-import { toHex } from '../../crypto/native/index.ts'
-import { isDamage } from '../../storage/index.ts'
-import type { BlockId, Height, PeerId } from '../../types/index.ts'
+import { toHex } from '../../core/crypto/native/index.ts'
+import { isDamage } from '../../state/storage/index.ts'
+import type { BlockId, Height, PeerId } from '../../core/types/index.ts'
 import type { Report } from '../checks/context.ts'
 import { setAsideDamaged } from '../faults.ts'
 import { flipAndRead } from '../flipped-bit.ts'

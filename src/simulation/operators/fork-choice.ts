@@ -1,7 +1,7 @@
 // Simulates operators resolving a fork in the synchronous model (protocol X1, X3). Once all their nodes report it,
 // they choose a branch, as with `diseq fork --follow`. Until then the canonical chain is unknown, so final blocks are
 // held back from the checks.
-import type { BlockId, Height } from '../../types/index.ts'
+import type { BlockId, Height } from '../../core/types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 
 interface ForkChoiceOptions {

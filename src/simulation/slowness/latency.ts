@@ -1,8 +1,8 @@
 // Measures the time to finality at the timely validators while the others are slow, and in the same run with the others
 // offline. A slow validator should cost little more than an offline one (protocol V10).
-import { defaultLimits } from '../../codec/index.ts'
-import type { ReplicaSettings } from '../../replica/index.ts'
-import type { MessageId } from '../../types/index.ts'
+import { defaultLimits } from '../../core/codec/index.ts'
+import type { ReplicaSettings } from '../../node/replica/index.ts'
+import type { MessageId } from '../../core/types/index.ts'
 import { run } from '../run.ts'
 import type { Fault, Scenario, Submission, Tactics } from '../scenario.ts'
 import type { Distance } from '../world/network-conditions.ts'

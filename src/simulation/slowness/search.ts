@@ -1,6 +1,6 @@
 // A seeded search for the slowness that costs the timely validators most. It tries every kind once, and then changes
 // one or two parameters of the worst cases so far (hill climbing).
-import { maxValidators } from '../../codec/index.ts'
+import { maxValidators } from '../../core/codec/index.ts'
 import { neverMs, stallingTactics, timely } from '../byzantine/staller.ts'
 import type { Tactics } from '../scenario.ts'
 import { Random } from '../world/random.ts'

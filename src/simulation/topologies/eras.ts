@@ -1,6 +1,6 @@
 // Eras in a run on a graph: nodes that prune and join by state sync, and eras that a flood can cross.
-import { defaultProtocol, eraBlocksBounds } from '../../codec/index.ts'
-import { eraLeadBlocks } from '../../sequencing/index.ts'
+import { defaultProtocol, eraBlocksBounds } from '../../core/codec/index.ts'
+import { eraLeadBlocks } from '../../core/sequencing/index.ts'
 import { queueFlooderBehaviour } from '../byzantine/index.ts'
 import { withRetention } from '../retention.ts'
 import type { Scenario } from '../scenario.ts'

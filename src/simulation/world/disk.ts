@@ -2,8 +2,8 @@
 // crash what a real disk could. A write batch is atomic, as in LevelDB's write-ahead log. A power loss never drops a
 // synced write. It may drop any unsynced one and keep later ones, even synced ones, because LevelDB starts a new log
 // without syncing the old one.
-import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../storage/index.ts'
-import { metaKeys, StorageError, syncsOf } from '../../storage/index.ts'
+import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../state/storage/index.ts'
+import { metaKeys, StorageError, syncsOf } from '../../state/storage/index.ts'
 import { Hardware } from './hardware.ts'
 import { type PageImage, SimulatedPages } from './page-disk.ts'
 import type { Random } from './random.ts'

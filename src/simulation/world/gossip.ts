@@ -1,12 +1,12 @@
 // A model of gossipsub, for runs that have a topology. Where it differs from the real one it delivers less: frames are
 // not bundled, so a frame that is published again is always a duplicate; the mesh is as small as gossipsub allows; a
 // message is announced once; and validators do not notify followers of final blocks.
-import { type Frame, frameKindOf } from '../../codec/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
-import { OnlineValidators } from '../../network/inbound.ts'
-import { isQuorum, powerOf } from '../../quorum/index.ts'
-import type { ChainReplica } from '../../replica/index.ts'
-import type { PeerId } from '../../types/index.ts'
+import { type Frame, frameKindOf } from '../../core/codec/index.ts'
+import { sha256Hex } from '../../core/crypto/native/index.ts'
+import { OnlineValidators } from '../../node/network/inbound.ts'
+import { isQuorum, powerOf } from '../../core/quorum/index.ts'
+import type { ChainReplica } from '../../node/replica/index.ts'
+import type { PeerId } from '../../core/types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -46,9 +46,9 @@ interface Router {
   readonly ranks: Map<SimulatedNode, number>
 }
 
-/** As in network/gossip/gossip-options.ts: `Dlo`, `Dhi`, `Dlazy`, gossipsub's own heartbeat, and `seenTTL`. */
+/** As in node/network/gossip/gossip-options.ts: `Dlo`, `Dhi`, `Dlazy`, gossipsub's own heartbeat, and `seenTTL`. */
 const [meshMin, meshMax, announcedMax, announceAfterMs, seenForMs] = [4, 12, 6, 1_000, 60_000]
-/** As in network/gossip/heartbeats.ts, with up to 20 validators. */
+/** As in node/network/gossip/heartbeats.ts, with up to 20 validators. */
 const heartbeat = { intervalMs: 2_000, ageMaxMs: 60_000, offlineAfterMs: 8_000, bytes: new Uint8Array(112) }
 
 export class Gossip {
@@ -71,7 +71,7 @@ export class Gossip {
     beat()
   }
 
-  /** Gossips a node's own frame. As in network/gossip/outgoing.ts, a node whose direct streams reach every validator
+  /** Gossips a node's own frame. As in node/network/gossip/outgoing.ts, a node whose direct streams reach every validator
    *  that it considers online gossips only batches, and only to followers. */
   publish(from: SimulatedNode, frame: Frame, bytes: Uint8Array): void {
     const isCovered = this.#isCovered(from)

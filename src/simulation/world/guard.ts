@@ -1,6 +1,6 @@
-// The points at which a simulated process applies its rules of access to its peers, as network/parts.ts does.
-import type { Answers, Ask } from '../../codec/index.ts'
-import type { Height, PeerId, TimeMs } from '../../types/index.ts'
+// The points at which a simulated process applies its rules of access to its peers, as node/network/parts.ts does.
+import type { Answers, Ask } from '../../core/codec/index.ts'
+import type { Height, PeerId, TimeMs } from '../../core/types/index.ts'
 
 export interface Guard {
   /** Two nodes are connected only while each allows the other. */

@@ -8,9 +8,9 @@ import {
   type RequestName,
   requestKinds,
   type VerifiedFrame,
-} from '../../codec/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
-import type { FrameVerifier } from '../../network/frames/verify.ts'
+} from '../../core/codec/index.ts'
+import { sha256Hex } from '../../core/crypto/native/index.ts'
+import type { FrameVerifier } from '../../node/network/frames/verify.ts'
 import {
   Admission,
   Counters,
@@ -22,11 +22,11 @@ import {
   type ReferenceLinks,
   References,
   RequestSlots,
-} from '../../network/inbound.ts'
-import type { NetworkOptions } from '../../network/ports.ts'
-import { type AskingRules, createResponder } from '../../network/requests/endpoints.ts'
-import type { ValidatorSets } from '../../replica/index.ts'
-import type { Genesis, PeerId } from '../../types/index.ts'
+} from '../../node/network/inbound.ts'
+import type { NetworkOptions } from '../../node/network/ports.ts'
+import { type AskingRules, createResponder } from '../../node/network/requests/endpoints.ts'
+import type { ValidatorSets } from '../../node/replica/index.ts'
+import type { Genesis, PeerId } from '../../core/types/index.ts'
 import type { Guard } from './guard.ts'
 import { listOf } from './wire.ts'
 

@@ -1,4 +1,4 @@
-// A trie that responds with a delay, as if it ran in a worker thread (threads/trie-thread.ts). It executes each call
+// A trie that responds with a delay, as if it ran in a worker thread (node/threads/trie-thread.ts). It executes each call
 // immediately and in order, and delivers the results later in the same order.
 import type {
   ExecutedTrie,
@@ -9,7 +9,7 @@ import type {
   TrieRules,
   TrieTop,
   TrieWrites,
-} from '../../trie/index.ts'
+} from '../../core/trie/index.ts'
 import type { Random } from './random.ts'
 
 interface LateTrieOptions {

@@ -6,10 +6,10 @@ import {
   type Frame,
   frameKindOf,
   type RequestName,
-} from '../../codec/index.ts'
-import { defaultSettings, isUrgent, type ReferenceLinks } from '../../network/inbound.ts'
-import type { ConnectedPeer } from '../../replica/ports.ts'
-import type { PeerId } from '../../types/index.ts'
+} from '../../core/codec/index.ts'
+import { defaultSettings, isUrgent, type ReferenceLinks } from '../../node/network/inbound.ts'
+import type { ConnectedPeer } from '../../node/replica/ports.ts'
+import type { PeerId } from '../../core/types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import { Gossip } from './gossip.ts'
 import type { NetworkConditions } from './network-conditions.ts'
@@ -197,7 +197,7 @@ export class Links {
     return this.#options.nodes.filter((other) => this.#areLinked(node, other)).map(({ number }) => number)
   }
 
-  /** The leader, if the frame is a commitment that the others get later, as in network/gossip/outgoing.ts. */
+  /** The leader, if the frame is a commitment that the others get later, as in node/network/gossip/outgoing.ts. */
   #onlyAwaitedBy({ replica, references }: SimulatedNode, frame: Frame): number | undefined {
     if (!this.#options.holdsCommitments || frame.kind !== 'pool-commitment' || !replica) return undefined
     if (references?.isLarge(frame.commitment)) return undefined

@@ -1,5 +1,5 @@
 // The simulated network's conditions, which decide each frame's latency and whether it arrives. Faults modify them.
-import { decodeVote } from '../../codec/index.ts'
+import { decodeVote } from '../../core/codec/index.ts'
 import { Random } from './random.ts'
 import { wanRoundTrips } from './wan.ts'
 

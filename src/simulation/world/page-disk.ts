@@ -1,7 +1,7 @@
 // The trie's page log on a simulated disk. A power loss can drop any subset of the unsynced pages, because the OS
 // writes back a file's blocks in any order.
-import type { PageLog, PageRange } from '../../storage/index.ts'
-import { nextPageId, pagesOf, type StoredPage } from '../../trie/index.ts'
+import type { PageLog, PageRange } from '../../state/storage/index.ts'
+import { nextPageId, pagesOf, type StoredPage } from '../../core/trie/index.ts'
 import type { Random } from './random.ts'
 
 /** A snapshot of the log. */

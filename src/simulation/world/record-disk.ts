@@ -1,6 +1,6 @@
 // A node's signing record file on the simulated disk. An append is durable once it resolves. A crash before then
 // leaves a prefix of it (a torn write).
-import { type RecordFile, StorageError } from '../../storage/index.ts'
+import { type RecordFile, StorageError } from '../../state/storage/index.ts'
 import type { DiskOptions } from './disk.ts'
 import { Hardware } from './hardware.ts'
 

@@ -1,8 +1,8 @@
 // A simulated remote signer, which holds one validator's signing record for several nodes. It runs the real request
-// handler (signer/service.ts); only its sockets are simulated (signer-link.ts).
-import { Failover, SignerService, type SignerState } from '../../signer/index.ts'
-import { SigningRecord } from '../../storage/index.ts'
-import type { Genesis, SignedKind } from '../../types/index.ts'
+// handler (node/signer/service.ts); only its sockets are simulated (signer-link.ts).
+import { Failover, SignerService, type SignerState } from '../../node/signer/index.ts'
+import { SigningRecord } from '../../state/storage/index.ts'
+import type { Genesis, SignedKind } from '../../core/types/index.ts'
 import type { Identity } from '../schemes.ts'
 import type { Hardware } from './hardware.ts'
 import type { Random } from './random.ts'

@@ -1,16 +1,16 @@
-// A simulated process's connection to its remote signer. Like signer/client.ts, it reconnects automatically, retries
+// A simulated process's connection to its remote signer. Like node/signer/client.ts, it reconnects automatically, retries
 // unanswered requests, and polls the signer's state.
 import { assert } from '../../util/assert.ts'
-import type { SharedSigner } from '../../replica/index.ts'
+import type { SharedSigner } from '../../node/replica/index.ts'
 import {
   type Client,
   type MethodParams,
   type SignerService,
   type SignerState,
   signerProtocol,
-} from '../../signer/index.ts'
-import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
-import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
+} from '../../node/signer/index.ts'
+import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../state/storage/index.ts'
+import type { Genesis, Height, SignedPayload } from '../../core/types/index.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
 

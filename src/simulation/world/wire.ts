@@ -1,10 +1,10 @@
 // The transport of one simulated process. Frames and requests cross the simulated network as bytes, and the receiver
 // admits them as on a real connection (inbound.ts). A crashed process receives nothing.
-import type { Frame, RequestName } from '../../codec/index.ts'
-import { progressMinBytesPerMs } from '../../network/inbound.ts'
-import { type AskingRules, type Carrier, createRequester } from '../../network/requests/endpoints.ts'
-import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
-import type { PeerId } from '../../types/index.ts'
+import type { Frame, RequestName } from '../../core/codec/index.ts'
+import { progressMinBytesPerMs } from '../../node/network/inbound.ts'
+import { type AskingRules, type Carrier, createRequester } from '../../node/network/requests/endpoints.ts'
+import type { ConnectedPeer, Transport } from '../../node/replica/ports.ts'
+import type { PeerId } from '../../core/types/index.ts'
 import { RequestFailed } from '../../util/errors.ts'
 import { frameBytes, type ReplyPiece } from './reply-pieces.ts'
 

@@ -13,8 +13,9 @@ import '../../support/command.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 /** The sources of the package's entry points, as tests import them. */
-const publicEntries =
-  /(?<=\.\.\/)src\/(client|client\/consumer|ethereum|proofs|sealed|testing|tls)\/index\.ts/g
+const publicEntries = /(?<=\.\.\/)src\/(client|client\/consumer|proofs)\/index\.ts/g
+/** The entry points that have moved into client/ since. */
+const movedEntries = /(?<=\.\.\/)src\/(ethereum|sealed|testing|tls)\/index\.ts/g
 /** The main entry point, and the modules that only it exports. */
 const mainEntry = /(?<=\.\.\/)src\/(client\/(connect|sqlite)\/)?index\.ts/g
 
@@ -41,6 +42,7 @@ function useTodaysJavaScript(folder: string): void {
   // The release's tests would otherwise rebuild dist/ from its sources.
   writeFileSync(join(folder, 'scripts/build.mjs'), 'export const isBuilt = () => true, build = () => {}\n')
   rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
+  rewrite(folder, 'test/**/*.{ts,mjs}', movedEntries, 'dist/client/$1/index.js')
   rewrite(folder, 'test/**/*.{ts,mjs}', mainEntry, 'dist/index.js')
 }
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { encodeFrame } from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
-import { topicOf } from '../../../src/network/frames/topics.ts'
-import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
-import { createNode, type Libp2pNode } from '../../../src/network/transport/libp2p.ts'
-import { sendRecord } from '../../../src/network/transport/streams.ts'
+import { encodeFrame } from '../../../src/core/codec/index.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
+import { topicOf } from '../../../src/node/network/frames/topics.ts'
+import { gossipOptions } from '../../../src/node/network/gossip/gossip-options.ts'
+import { createNode, type Libp2pNode } from '../../../src/node/network/transport/libp2p.ts'
+import { sendRecord } from '../../../src/node/network/transport/streams.ts'
 import {
   aNode,
   canPublish,
@@ -17,7 +17,7 @@ import {
 } from '../../e2e/network-nodes.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
-import { aChain, flipped, seedOf } from '../../unit/network/signed-frames.ts'
+import { aChain, flipped, seedOf } from '../../unit/node/network/signed-frames.ts'
 
 const chain = aChain()
 let nodes: TestNode[] = []

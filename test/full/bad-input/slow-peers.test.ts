@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { hasGossip } from '../../../src/network/gossip/gossip.ts'
-import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
-import { createNode } from '../../../src/network/transport/libp2p.ts'
+import { hasGossip } from '../../../src/node/network/gossip/gossip.ts'
+import { gossipOptions } from '../../../src/node/network/gossip/gossip-options.ts'
+import { createNode } from '../../../src/node/network/transport/libp2p.ts'
 import { slowLink } from '../../support/programs/slow-link.ts'
 import { waitFor } from '../../support/wait.ts'
 

@@ -19,13 +19,13 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { backUp } from '../../../src/home/backup/backup.ts'
-import { contentsText, hashFiles, verifiedContents } from '../../../src/home/backup/contents.ts'
-import { peersIn } from '../../../src/home/backup/public-files.ts'
-import { checkpointIn } from '../../../src/home/checkpoint.ts'
-import { loadConfig, loadSettings } from '../../../src/home/config.ts'
-import { homePaths } from '../../../src/home/home.ts'
-import { genesisToJson } from '../../../src/codec/index.ts'
+import { backUp } from '../../../src/state/home/backup/backup.ts'
+import { contentsText, hashFiles, verifiedContents } from '../../../src/state/home/backup/contents.ts'
+import { peersIn } from '../../../src/state/home/backup/public-files.ts'
+import { checkpointIn } from '../../../src/state/home/checkpoint.ts'
+import { loadConfig, loadSettings } from '../../../src/state/home/config.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
+import { genesisToJson } from '../../../src/core/codec/index.ts'
 import {
   peerIdOfHome,
   publicKeysOf,
@@ -33,9 +33,9 @@ import {
   randomKeys,
   sealKeys,
   writeKeys,
-} from '../../../src/home/keys.ts'
-import { withSigningRecord } from '../../../src/home/signing-file.ts'
-import { BlockAges } from '../../../src/replica/history/block-ages.ts'
+} from '../../../src/state/home/keys.ts'
+import { withSigningRecord } from '../../../src/state/home/signing-file.ts'
+import { BlockAges } from '../../../src/node/replica/history/block-ages.ts'
 import {
   allOf,
   Bookmark,
@@ -46,11 +46,11 @@ import {
   PeerFile,
   Room,
   readSigningNumber,
-} from '../../../src/storage/index.ts'
+} from '../../../src/state/storage/index.ts'
 import { distantDir, hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { tempDir } from '../../support/scope.ts'
-import { aBatch, aMessage } from '../../unit/storage/chain-fixture.ts'
+import { aBatch, aMessage } from '../../unit/state/storage/chain-fixture.ts'
 
 /** A stopped validator with six blocks, a changed validator set, an account and pending messages. */
 async function aHome(t: TestContext) {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { checkDatabase } from '../../../src/check/check.ts'
-import { type KeyValueStore, StorageError } from '../../../src/storage/index.ts'
-import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
-import { formatVersion, kinds } from '../../../src/storage/keys.ts'
+import { checkDatabase } from '../../../src/node/check/check.ts'
+import { type KeyValueStore, StorageError } from '../../../src/state/storage/index.ts'
+import { describeKey, kindOf } from '../../../src/state/storage/key-names.ts'
+import { formatVersion, kinds } from '../../../src/state/storage/keys.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import {
@@ -14,7 +14,7 @@ import {
   pagesOf,
   partMessages,
   placesIn,
-} from '../../unit/replica/full-store.ts'
+} from '../../unit/node/replica/full-store.ts'
 
 /** Without these kinds the chain cannot be replayed, so their damage ends the comparison. */
 const blockKinds = ['block head', 'block batch']

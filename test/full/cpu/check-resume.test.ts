@@ -5,10 +5,10 @@ import { describe, it, type TestContext } from 'node:test'
 import '../../support/manual/short-eras.mjs'
 
 // These must load after the hook that allows short eras.
-const { checkHome } = await import('../../../src/check/check.ts')
-const { homePaths, makeHome } = await import('../../../src/home/home.ts')
-const { keptFrom } = await import('../../../src/sequencing/index.ts')
-const { heightKey, LevelStore } = await import('../../../src/storage/index.ts')
+const { checkHome } = await import('../../../src/node/check/check.ts')
+const { homePaths, makeHome } = await import('../../../src/state/home/home.ts')
+const { keptFrom } = await import('../../../src/core/sequencing/index.ts')
+const { heightKey, LevelStore } = await import('../../../src/state/storage/index.ts')
 const { aMessage, ChainBuilder } = await import('../../support/chain-builder.ts')
 const { tempDir } = await import('../../support/scope.ts')
 

@@ -13,7 +13,7 @@ import { describe, type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { runInNewContext } from 'node:vm'
 import { buildSync } from 'esbuild'
-import { Connections } from '../../../src/client/core/connections.ts'
+import { Connections } from '../../../src/client/transport/connections.ts'
 import { Client } from '../../../src/client/index.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { childEnvironment, spawn } from '../../support/spawn.ts'
@@ -72,7 +72,7 @@ async function afterCut(
   const program = `
     import { once } from 'node:events'
     import { Client } from ${sourceOf('client')}
-    import { fetchWithCertificate } from ${sourceOf('tls')}
+    import { fetchWithCertificate } from ${sourceOf('client/tls')}
     const client = new Client({ timeoutMs: 3_000, repeatsAreRetries: true, ...${options} })
     const send = (options) => client.send({ data: Uint8Array.of(1) }, options).then(() => 'sent', ({ code }) => code)
     // Startup may be slow on a busy machine.

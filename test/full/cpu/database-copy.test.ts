@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { linkSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { readRecords } from '../../../src/storage/backup/read-records.ts'
+import { readRecords } from '../../../src/state/storage/backup/read-records.ts'
 import {
   allOf,
   copyDatabase,
@@ -12,8 +12,8 @@ import {
   LevelStore,
   PageFiles,
   type WriteOperation,
-} from '../../../src/storage/index.ts'
-import { pageFileName } from '../../../src/storage/pages/page-bytes.ts'
+} from '../../../src/state/storage/index.ts'
+import { pageFileName } from '../../../src/state/storage/pages/page-bytes.ts'
 import { distantDir } from '../../support/backups.ts'
 import { Random } from '../../support/random.ts'
 import { defer, tempDir } from '../../support/scope.ts'

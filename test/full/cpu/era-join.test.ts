@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { checkDatabase } from '../../../src/check/check.ts'
-import { networkOf } from '../../../src/check/check-chain.ts'
+import { checkDatabase } from '../../../src/node/check/check.ts'
+import { networkOf } from '../../../src/node/check/check-chain.ts'
 import {
   EraJoin,
   loadChain,
@@ -11,11 +11,11 @@ import {
   ValidatorSets,
   SourceEnded,
   withDisk,
-} from '../../../src/replica/index.ts'
-import { keptFrom } from '../../../src/sequencing/index.ts'
-import { ChainStore } from '../../../src/storage/index.ts'
-import { heightKey } from '../../../src/storage/keys.ts'
-import type { PeerId } from '../../../src/types/index.ts'
+} from '../../../src/node/replica/index.ts'
+import { keptFrom } from '../../../src/core/sequencing/index.ts'
+import { ChainStore } from '../../../src/state/storage/index.ts'
+import { heightKey } from '../../../src/state/storage/keys.ts'
+import type { PeerId } from '../../../src/core/types/index.ts'
 import { askBy } from '../../support/ask-by.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { aFollower } from '../../support/follower.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { homePaths } from '../../../src/home/home-paths.ts'
+import { homePaths } from '../../../src/state/home/home-paths.ts'
 import { closed } from '../../support/accounts.ts'
 import { statusOf } from '../../support/chains.ts'
 import { TestNetwork } from '../../support/processes.ts'

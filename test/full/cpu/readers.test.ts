@@ -6,8 +6,8 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { after, describe, it, type TestContext } from 'node:test'
-import { BlobServer, ProxyMethods, Upstreams } from '../../../src/blob-api/index.ts'
-import { Methods } from '../../../src/blob-api/methods.ts'
+import { BlobServer, ProxyMethods, Upstreams } from '../../../src/node/blob-api/index.ts'
+import { Methods } from '../../../src/node/blob-api/methods.ts'
 import {
   Client,
   NamespaceSequencer,
@@ -18,7 +18,7 @@ import {
 import { consume, genesisBlock, LightClient } from '../../../src/client/consumer/index.ts'
 import { newestHeaderOf } from '../../../src/proofs/attach-sets.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
-import { findAnnouncement, followRounds, openAuction } from '../../../src/sealed/index.ts'
+import { findAnnouncement, followRounds, openAuction } from '../../../src/client/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { serverOf } from '../../support/chain-node.ts'
 import { ReadingNode } from '../../support/chains/reading-node.ts'
@@ -27,7 +27,7 @@ import { provenChain } from '../../support/proven-chain.ts'
 import { lacksPython, pythonVerifier } from '../../support/python.ts'
 import { tempDir } from '../../support/scope.ts'
 import { runProgram } from '../../support/spawn.ts'
-import { deadline, World } from '../../unit/sealed/world.ts'
+import { deadline, World } from '../../unit/client/sealed/world.ts'
 
 // The namespace "log" has one message in each of the blocks 1 to 5, and in block 8. Block 3 announces an auction, the
 // next two have a bid each, and blocks 6 and 7 open them.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { PageFiles } from '../../../src/storage/index.ts'
+import { PageFiles } from '../../../src/state/storage/index.ts'
 import {
   auditTrie,
   type CheckpointRule,
@@ -11,10 +11,10 @@ import {
   StoredTrie,
   stateRootOf,
   TriePages,
-} from '../../../src/trie/index.ts'
+} from '../../../src/core/trie/index.ts'
 import { tempDir } from '../../support/scope.ts'
 import { insertLeaves } from '../../support/trie.ts'
-import { MemoryTrie, sha256, someMessages } from '../../unit/trie/memory-trie.ts'
+import { MemoryTrie, sha256, someMessages } from '../../unit/core/trie/memory-trie.ts'
 
 const parent = tempDir()
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { sha256Many } from '../../../src/crypto/native/index.ts'
+import { sha256Many } from '../../../src/core/crypto/native/index.ts'
 import {
   EMPTY_TRIE,
   keyOf,
@@ -15,7 +15,7 @@ import {
   TriePages,
   type TrieRoot,
   topOf,
-} from '../../../src/trie/index.ts'
+} from '../../../src/core/trie/index.ts'
 import { fc } from '../../support/fast-check.ts'
 import {
   insertLeaves,
@@ -33,8 +33,8 @@ import {
   sha256,
   someMessages,
   trieOf,
-} from '../../unit/trie/memory-trie.ts'
-import { tries, unhex } from '../../unit/trie/seed-vectors.ts'
+} from '../../unit/core/trie/memory-trie.ts'
+import { tries, unhex } from '../../unit/core/trie/seed-vectors.ts'
 
 describe("the original's tries", () => {
   for (const trie of tries) {

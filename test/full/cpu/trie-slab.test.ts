@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { keyOf, leafOf, type NewLeaf, stateRootOf, type TrieRoot } from '../../../src/trie/index.ts'
-import type { Page, PageRef, Slab } from '../../../src/trie/page.ts'
-import { ENTRY_BYTES } from '../../../src/trie/page-layout.ts'
-import { SlabRow } from '../../../src/trie/slab.ts'
+import { keyOf, leafOf, type NewLeaf, stateRootOf, type TrieRoot } from '../../../src/core/trie/index.ts'
+import type { Page, PageRef, Slab } from '../../../src/core/trie/page.ts'
+import { ENTRY_BYTES } from '../../../src/core/trie/page-layout.ts'
+import { SlabRow } from '../../../src/core/trie/slab.ts'
 import { insertLeaves, proveInclusion } from '../../support/trie.ts'
-import { eagerRule, MemoryTrie, sha256, someMessages } from '../../unit/trie/memory-trie.ts'
+import { eagerRule, MemoryTrie, sha256, someMessages } from '../../unit/core/trie/memory-trie.ts'
 
 /** Never writes, so only memory has the pages. */
 const neverRule = { dirtyBytesMax: 1e12, leavesMax: 1e12, blocksMax: 1e12, pieceBytes: 1, slackBytes: 0 }

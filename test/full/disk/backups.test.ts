@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { watch } from 'node:fs'
 import { test } from 'node:test'
-import { peersIn } from '../../../src/home/backup/public-files.ts'
+import { peersIn } from '../../../src/state/home/backup/public-files.ts'
 import { loseDisk, runToSuccess } from '../../support/backup-processes.ts'
 import { distantDir, hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { heightOf } from '../../support/chains.ts'

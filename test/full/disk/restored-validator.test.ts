@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { test } from 'node:test'
-import { homePaths } from '../../../src/home/home.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { loseDisk, runToSuccess } from '../../support/backup-processes.ts'
 import { heightOf, statusOf } from '../../support/chains.ts'
 import { Operators } from '../../support/operators.ts'

@@ -2,8 +2,8 @@
 // always follow. DISEQ_SEEDS=100 runs more of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type AddressBinding, encodeAttesters, hexToBytes } from '../../../src/codec/index.ts'
-import { attestedBlock, attesterChanges, attesterList } from '../../../src/ethereum/index.ts'
+import { type AddressBinding, encodeAttesters, hexToBytes } from '../../../src/core/codec/index.ts'
+import { attestedBlock, attesterChanges, attesterList } from '../../../src/client/ethereum/index.ts'
 import { inOrder, wordOf } from '../../support/ethereum/attesters.ts'
 import { AttestingWorld } from '../../support/ethereum/attesting-world.ts'
 import { type Contract, Evm } from '../../support/ethereum/evm.ts'

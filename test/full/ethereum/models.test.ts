@@ -1,7 +1,7 @@
 // The lists that nodes make demand the right power in every fault model, as a contract in a local EVM shows.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attestedBlock, attesterList } from '../../../src/ethereum/index.ts'
+import { attestedBlock, attesterList } from '../../../src/client/ethereum/index.ts'
 import { wordOf } from '../../support/ethereum/attesters.ts'
 import { AttestingWorld } from '../../support/ethereum/attesting-world.ts'
 import { Evm } from '../../support/ethereum/evm.ts'

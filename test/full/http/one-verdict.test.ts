@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { homePaths } from '../../../src/home/home.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { setAccounts } from '../../support/accounts.ts'
 import { diseq } from '../../support/operators.ts'
 import { TestNetwork } from '../../support/processes.ts'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { createServer } from '../../../src/api/index.ts'
+import { createServer } from '../../../src/node/api/index.ts'
 import { FakeNode } from '../../support/api-node.ts'
 
 test('a request that began before the server closes is answered, and as the API says', {

@@ -1,7 +1,7 @@
 // Each node has its own random accounts, which keep changing. The simulator checks agreement, progress and delivery.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Accounts, type AccountsFile } from '../../../src/accounts/index.ts'
+import { Accounts, type AccountsFile } from '../../../src/state/accounts/index.ts'
 import { peerIdOfNode } from '../../../src/simulation/genesis.ts'
 import type { RunOptions } from '../../../src/simulation/index.ts'
 import { identityOf } from '../../../src/simulation/schemes.ts'

@@ -2,7 +2,7 @@
 // schedule. test/support/voting/search.ts explains the states, and why the omitted ones lose nothing.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { thresholdsOf } from '../../../src/quorum/index.ts'
+import { thresholdsOf } from '../../../src/core/quorum/index.ts'
 import {
   finalizesAfterNullify,
   forgetsWhatItSigned,

@@ -2,7 +2,7 @@
 // (protocol V10). The soak run searches further, on more networks; so does bench/slow-validators.ts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultConfig } from '../../../src/home/config.ts'
+import { defaultConfig } from '../../../src/state/home/config.ts'
 import {
   measureLatency,
   type Setup,

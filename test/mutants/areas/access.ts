@@ -4,17 +4,17 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'denied-validator-connects',
-    patch: { file: 'network/peers/access.ts', from: 'if (this.isDenied(peer)) return false', to: '' },
+    patch: { file: 'node/network/peers/access.ts', from: 'if (this.isDenied(peer)) return false', to: '' },
     killedBy: 'the denylist outranks',
   },
   {
     name: 'late-answer-is-duplicate',
-    patch: { file: 'network/peers/duplicates.ts', from: ' && link.ping()', to: '' },
+    patch: { file: 'node/network/peers/duplicates.ts', from: ' && link.ping()', to: '' },
     killedBy: 'the lingering connection of a dead process',
   },
   {
     name: 'refused-tokens-flood-log',
-    patch: { file: 'node/accounts/token-log.ts', from: ' || current.logged.size >= linesMax', to: '' },
+    patch: { file: 'node/process/accounts/token-log.ts', from: ' || current.logged.size >= linesMax', to: '' },
     killedBy: 'a flood of invented tokens',
   },
   {
@@ -25,7 +25,7 @@ export default [
   {
     name: 'namesake-inherits-across-gap',
     patch: {
-      file: 'membership/succession.ts',
+      file: 'state/membership/succession.ts',
       from: 'this.#members.get(number - 1),',
       to: 'this.#members.get(number - 1) ?? this.#members.get(0),',
     },
@@ -34,7 +34,7 @@ export default [
   {
     name: 'restored-node-confirms-owner',
     patch: {
-      file: 'network/peers/access.ts',
+      file: 'node/network/peers/access.ts',
       from: '(!this.#dependent.has(peer) || this.#isSetConfirmed)',
       to: 'true',
     },
@@ -42,13 +42,13 @@ export default [
   },
   {
     name: 'removal-announced-late',
-    patch: { file: 'replica/validator-sets.ts', from: 'if (hasNewSet || !isSame)', to: 'if (!isSame)' },
+    patch: { file: 'node/replica/validator-sets.ts', from: 'if (hasNewSet || !isSame)', to: 'if (!isSame)' },
     killedBy: 'owned entries end with the block that removes their owner',
   },
   {
     name: 'missed-expulsion-admits-new-keys',
     patch: {
-      file: 'network/peers/denials.ts',
+      file: 'node/network/peers/denials.ts',
       from: '[...companies, ...others.expelled]',
       to: 'companies',
     },
@@ -56,7 +56,7 @@ export default [
   },
   {
     name: 'expelled-validator-returns-by-allowlist',
-    patch: { file: 'network/peers/denials.ts', from: ' || !mayVote(peerId)', to: '' },
+    patch: { file: 'node/network/peers/denials.ts', from: ' || !mayVote(peerId)', to: '' },
     killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
   },
   {
@@ -67,7 +67,7 @@ export default [
   {
     name: 'admission-outlasts-rival-request',
     patch: {
-      file: 'node/accounts/incoming-validators.ts',
+      file: 'node/process/accounts/incoming-validators.ts',
       from: 'number === sets.newest.set.number + 1 && ',
       to: '',
     },

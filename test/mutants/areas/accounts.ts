@@ -5,7 +5,7 @@ export default [
   {
     name: 'recorded-guards-ignored',
     patch: {
-      file: 'home/config.ts',
+      file: 'state/home/config.ts',
       from: 'guardOptions({ chosen, kept }',
       to: 'guardOptions({ chosen, kept: {} }',
     },
@@ -13,23 +13,23 @@ export default [
   },
   {
     name: 'missing-accounts-file-opens',
-    patch: { file: 'home/config.ts', from: ', ...decided', to: '' },
+    patch: { file: 'state/home/config.ts', from: ', ...decided', to: '' },
     killedBy: 'an accounts file outside the home is required',
   },
   {
     name: 'stale-mount-unnoticed',
-    patch: { file: 'node/settings/file-watch.ts', from: 'statsOf(this.#path)?.nlink !== 0', to: 'true' },
+    patch: { file: 'node/process/settings/file-watch.ts', from: 'statsOf(this.#path)?.nlink !== 0', to: 'true' },
     killedBy: 'a file without links is stale',
   },
   {
     name: 'edit-of-stale-file-ignored',
-    patch: { file: 'node/settings/file-watch.ts', from: ' && stamp === this.#applied', to: '' },
+    patch: { file: 'node/process/settings/file-watch.ts', from: ' && stamp === this.#applied', to: '' },
     killedBy: 'a file without links is stale',
   },
   {
     name: 'invalid-file-parsed-again',
     patch: {
-      file: 'node/settings/file-watch.ts',
+      file: 'node/process/settings/file-watch.ts',
       from: 'if (!(error instanceof HomeError)) this.#judged',
       to: 'this.#judged',
     },
@@ -38,7 +38,7 @@ export default [
   {
     name: 'pending-requirement-unreported',
     patch: {
-      file: 'node/settings/unapplied.ts',
+      file: 'node/process/settings/unapplied.ts',
       from: "key === 'requireAccounts' && hasAccounts",
       to: "key === 'requireAccounts'",
     },
@@ -47,7 +47,7 @@ export default [
   {
     name: 'faulty-peer-closes-node',
     patch: {
-      file: 'node/settings/network-guards.ts',
+      file: 'node/process/settings/network-guards.ts',
       from: 'powerOf(claiming) > faultyMax',
       to: 'powerOf(claiming) >= faultyMax',
     },
@@ -56,7 +56,7 @@ export default [
   {
     name: 'first-peer-closes-open-network',
     patch: {
-      file: 'node/settings/network-guards.ts',
+      file: 'node/process/settings/network-guards.ts',
       from: "guard !== 'closed' && isDependent",
       to: 'isDependent',
     },
@@ -65,7 +65,7 @@ export default [
   {
     name: 'closed-chain-id-ignored',
     patch: {
-      file: 'home/config.ts',
+      file: 'state/home/config.ts',
       from: 'isClosedGenesis(paths.genesis)',
       to: 'false',
     },
@@ -74,7 +74,7 @@ export default [
   {
     name: 'restored-validator-starts-open',
     patch: {
-      file: 'home/guard-rules.ts',
+      file: 'state/home/guard-rules.ts',
       from: ' || isRestored',
       to: '',
     },
@@ -82,13 +82,13 @@ export default [
   },
   {
     name: 'earlier-release-reported-open',
-    patch: { file: 'node/health/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
+    patch: { file: 'node/process/health/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
     killedBy: 'only validators that say that they have no accounts',
   },
   {
     name: 'refused-node-without-hint',
     patch: {
-      file: 'node/health/permissions-view.ts',
+      file: 'node/process/health/permissions-view.ts',
       from: "readiness.code === 'no-validators'",
       to: 'false',
     },
@@ -97,7 +97,7 @@ export default [
   {
     name: 'aliases-searched-each-time',
     patch: {
-      file: 'home/accounts-file.ts',
+      file: 'state/home/accounts-file.ts',
       from: 'this.#aliased.get(node)',
       to: 'node.resolve(this.#document)',
     },
@@ -111,7 +111,7 @@ export default [
   {
     name: 'password-kept-in-url',
     patch: {
-      file: 'client/core/credentials.ts',
+      file: 'client/transport/credentials.ts',
       from: "text.replace(/^([^/]*\\/+)[^/\\\\?#]*@/, '$1')",
       to: 'text',
     },
@@ -120,7 +120,7 @@ export default [
   {
     name: 'no-failover-when-denied',
     patch: {
-      file: 'client/core/errors.ts',
+      file: 'client/transport/errors.ts',
       from: 'isPruned(error) || isDenied(error)',
       to: 'isPruned(error)',
     },
@@ -128,13 +128,13 @@ export default [
   },
   {
     name: 'replay-charged-to-author',
-    patch: { file: 'network/frames/batch-quotas.ts', from: ' && isAuthor(from, batchFrame)', to: '' },
+    patch: { file: 'node/network/frames/batch-quotas.ts', from: ' && isAuthor(from, batchFrame)', to: '' },
     killedBy: "a batch belongs to a peer's account only if",
   },
   {
     name: 'accounts-apply-to-replies',
     patch: {
-      file: 'network/frames/batch-limits.ts',
+      file: 'node/network/frames/batch-limits.ts',
       from: "channel === 'reply' || (author",
       to: '(author',
     },
@@ -143,7 +143,7 @@ export default [
   {
     name: 'batch-namespaces-unchecked',
     patch: {
-      file: 'network/frames/batch-quotas.ts',
+      file: 'node/network/frames/batch-quotas.ts',
       from: 'messages.some(isForbidden)',
       to: 'messages.every(isForbidden)',
     },
@@ -152,7 +152,7 @@ export default [
   {
     name: 'concurrent-writes-share-quota',
     patch: {
-      file: 'accounts/account.ts',
+      file: 'state/accounts/account.ts',
       from: 'this.quota.spend(costBytes)\n    let chargedBytes = 0',
       to: 'let chargedBytes = costBytes',
     },
@@ -160,18 +160,18 @@ export default [
   },
   {
     name: 'lost-value-opens-node',
-    patch: { file: 'home/config.ts', from: ' && !guards.includes(key)', to: '' },
+    patch: { file: 'state/home/config.ts', from: ' && !guards.includes(key)', to: '' },
     killedBy: 'a lost value does not open a node',
   },
   {
     name: 'undeclared-route-open',
-    patch: { file: 'api/access.ts', from: "shows = 'all'", to: "shows = 'chain'" },
+    patch: { file: 'node/api/access.ts', from: "shows = 'all'", to: "shows = 'chain'" },
     killedBy: 'a route that declares nothing',
   },
   {
     name: 'stream-cache-keys-collide',
     patch: {
-      file: 'api/stream/events.ts',
+      file: 'node/api/stream/events.ts',
       from: 'JSON.stringify(namespaces)}`\n}',
       to: "namespaces.join('\\0')}`\n}",
     },
@@ -179,12 +179,12 @@ export default [
   },
   {
     name: 'partial-write-is-free',
-    patch: { file: 'node/accounts/client-writes.ts', from: '(submission.stored ?? [])', to: '[]' },
+    patch: { file: 'node/process/accounts/client-writes.ts', from: '(submission.stored ?? [])', to: '[]' },
     killedBy: 'a rejected write pays for the messages',
   },
   {
     name: 'new-token-tried-alone',
-    patch: { file: 'client/core/rotating-token.ts', from: '[() => this.#accepted, ', to: '[' },
+    patch: { file: 'client/transport/rotating-token.ts', from: '[() => this.#accepted, ', to: '[' },
     killedBy: 'a client keeps going whether it or the node',
   },
   {
@@ -199,18 +199,18 @@ export default [
   },
   {
     name: 'reader-writes-anywhere',
-    patch: { file: 'home/accounts-file.ts', from: '!namesWrites && ', to: 'false && ' },
+    patch: { file: 'state/home/accounts-file.ts', from: '!namesWrites && ', to: 'false && ' },
     killedBy: 'an entry must state its right to write',
   },
   {
     name: 'follower-opens-permissioned-host',
-    patch: { file: 'network/peers/access.ts', from: '.some(says(true))', to: '.some(() => false)' },
+    patch: { file: 'node/network/peers/access.ts', from: '.some(says(true))', to: '.some(() => false)' },
     killedBy: 'a follower is permissioned while its host is',
   },
   {
     name: 'restricted-node-admits-any-peer',
     patch: {
-      file: 'network/peers/access.ts',
+      file: 'node/network/peers/access.ts',
       from: 'file !== undefined && restrictsReading(file)',
       to: 'false',
     },
@@ -224,7 +224,7 @@ export default [
   {
     name: 'any-client-is-operator',
     patch: {
-      file: 'api/routes/operator.ts',
+      file: 'node/api/routes/operator.ts',
       from: 'if (caller.hasHomeToken) return',
       to: 'if (caller) return',
     },
@@ -232,13 +232,13 @@ export default [
   },
   {
     name: 'debt-unbounded',
-    patch: { file: 'accounts/account.ts', from: 'return burstBytes + bytesPerDay', to: 'return Infinity' },
+    patch: { file: 'state/accounts/account.ts', from: 'return burstBytes + bytesPerDay', to: 'return Infinity' },
     killedBy: 'a write leaves a debt of at most',
   },
   {
     name: 'every-write-pays-for-a-block',
     patch: {
-      file: 'accounts/account.ts',
+      file: 'state/accounts/account.ts',
       from: 'const blocksAheadMax = 2',
       to: 'const blocksAheadMax = Infinity',
     },
@@ -246,12 +246,12 @@ export default [
   },
   {
     name: 'small-writes-spend-savings',
-    patch: { file: 'accounts/quota.ts', from: 'sum + claim.savedBytes', to: 'sum' },
+    patch: { file: 'state/accounts/quota.ts', from: 'sum + claim.savedBytes', to: 'sum' },
     killedBy: 'neither small nor large writes starve',
   },
   {
     name: 'restart-forgives-debt',
-    patch: { file: 'node/accounts/balance-file.ts', from: 'Math.max(0, nowMs - time)', to: 'Infinity' },
+    patch: { file: 'node/process/accounts/balance-file.ts', from: 'Math.max(0, nowMs - time)', to: 'Infinity' },
     killedBy: 'a restart keeps a debt',
   },
   {

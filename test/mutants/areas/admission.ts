@@ -5,7 +5,7 @@ export default [
   {
     name: 'push-skips-batch-guards',
     patch: {
-      file: 'network/frames/admission.ts',
+      file: 'node/network/frames/admission.ts',
       from: "kind === 'batch' ? this.#batchLimits.check(",
       to: "kind === 'batch' && channel !== 'push' ? this.#batchLimits.check(",
     },
@@ -14,7 +14,7 @@ export default [
   {
     name: 'expired-delegation-trusted',
     patch: {
-      file: 'replica/validator-sets.ts',
+      file: 'node/replica/validator-sets.ts',
       from: 'if (this.#delegations.size < size) this.#notePeers()',
       to: '',
     },
@@ -23,7 +23,7 @@ export default [
   {
     name: 'unbounded-push',
     patch: {
-      file: 'codec/requests.ts',
+      file: 'core/codec/requests.ts',
       from: 'readFrames(reader, maxPushedBatches)',
       to: 'readFrames(reader)',
     },
@@ -31,23 +31,23 @@ export default [
   },
   {
     name: 'takes-unwanted-batches',
-    patch: { file: 'codec/request-kinds.ts', from: 'onlyWanted(frames, wanted, context)', to: 'frames' },
+    patch: { file: 'core/codec/request-kinds.ts', from: 'onlyWanted(frames, wanted, context)', to: 'frames' },
     killedBy: 'a reply brings only the batches that were asked for',
   },
   {
     name: 'batch-budget-per-validator',
-    patch: { file: 'network/frames/batch-limits.ts', from: 'this.#budget.chargeAll(batch)', to: '' },
+    patch: { file: 'node/network/frames/batch-limits.ts', from: 'this.#budget.chargeAll(batch)', to: '' },
     killedBy: 'a batch that a validator brings never waits',
   },
   {
     name: 'listed-peers-wait-for-budget',
-    patch: { file: 'network/frames/batch-limits.ts', from: 'isListed?.(from) === true', to: 'false' },
+    patch: { file: 'node/network/frames/batch-limits.ts', from: 'isListed?.(from) === true', to: 'false' },
     killedBy: 'batches do not wait behind those of untrusted peers',
   },
   {
     name: 'voucher-opens-permissioned-node',
     patch: {
-      file: 'network/peers/access.ts',
+      file: 'node/network/peers/access.ts',
       from: '|| this.#isCurrent(peer)) return',
       to: '|| this.isTrusted(peer)) return',
     },
@@ -55,18 +55,18 @@ export default [
   },
   {
     name: 'light-users-wait-for-debts',
-    patch: { file: 'network/peers/fair-budget.ts', from: 'return credit >= cost &&', to: 'return false &&' },
+    patch: { file: 'node/network/peers/fair-budget.ts', from: 'return credit >= cost &&', to: 'return false &&' },
     killedBy: 'a light user does not wait for the debts',
   },
   {
     name: 'validators-share-slots',
-    patch: { file: 'network/requests/slots.ts', from: 'if (this.#isTrusted(from))', to: 'if (false)' },
+    patch: { file: 'node/network/requests/slots.ts', from: 'if (this.#isTrusted(from))', to: 'if (false)' },
     killedBy: 'a validator finds its slots',
   },
   {
     name: 'incomplete-requests-hold-slots',
     patch: {
-      file: 'network/requests/requests.ts',
+      file: 'node/network/requests/requests.ts',
       from: 'const request = await this.#receive(protocol, stream, from)\n      release = slots.take(protocol, from)',
       to: 'release = slots.take(protocol, from)\n      const request = await this.#receive(protocol, stream, from)',
     },
@@ -74,18 +74,18 @@ export default [
   },
   {
     name: 'bodies-ignore-debt',
-    patch: { file: 'api/body-charge.ts', from: 'if (retryAfterSeconds > 0)', to: 'if (false)' },
+    patch: { file: 'node/api/body-charge.ts', from: 'if (retryAfterSeconds > 0)', to: 'if (false)' },
     killedBy: 'sending all headers first does not get round the rate limit',
   },
   {
     name: 'parses-oversized-messages',
-    patch: { file: 'api/routes/original.ts', from: ', ports.limits().maxMessageBytes)', to: ')' },
+    patch: { file: 'node/api/routes/original.ts', from: ', ports.limits().maxMessageBytes)', to: ')' },
     killedBy: 'stops reading a message at the size limit',
   },
   {
     name: 'signer-strikes-at-once',
     patch: {
-      file: 'signer/service.ts',
+      file: 'node/signer/service.ts',
       from: 'const discardAfterMs = 60_000',
       to: 'const discardAfterMs = 0',
     },
@@ -93,13 +93,13 @@ export default [
   },
   {
     name: 'reads-without-paying',
-    patch: { file: 'network/transport/metering.ts', from: 'pay(timeOfPiece())', to: 'timeOfPiece()' },
+    patch: { file: 'node/network/transport/metering.ts', from: 'pay(timeOfPiece())', to: 'timeOfPiece()' },
     killedBy: 'fifty flooding peers together take no more than the budget',
   },
   {
     name: 'leaving-cancels-debts',
     patch: {
-      file: 'network/peers/time-budget.ts',
+      file: 'node/network/peers/time-budget.ts',
       from: 'this.#budgetOf(peer).charge(peer, cost)',
       to: 'void cost',
     },
@@ -107,23 +107,23 @@ export default [
   },
   {
     name: 'validators-queue-for-handshakes',
-    patch: { file: 'network/peers/gate.ts', from: '? queues.validators :', to: '? queues.others :' },
+    patch: { file: 'node/network/peers/gate.ts', from: '? queues.validators :', to: '? queues.others :' },
     killedBy: 'the host of a validator has its handshake at once',
   },
   {
     name: 'flood-ignores-validators-clients',
-    patch: { file: 'network/frames/batch-budget.ts', from: 'this.#validatorsBatchMs = this.#now()', to: '' },
+    patch: { file: 'node/network/frames/batch-budget.ts', from: 'this.#validatorsBatchMs = this.#now()', to: '' },
     killedBy: 'untrusted peers add a fixed rate',
   },
   {
     name: 'frame-hash-omits-batch-length',
-    patch: { file: 'codec/frames.ts', from: '.raw(bytes.subarray(0, start))', to: '' },
+    patch: { file: 'core/codec/frames.ts', from: '.raw(bytes.subarray(0, start))', to: '' },
     killedBy: 'a batch frame that differs in any part from an accepted one is no duplicate',
   },
   {
     name: 'batch-hashed-again',
     patch: {
-      file: 'network/frames/admission.ts',
+      file: 'node/network/frames/admission.ts',
       from: 'verifier.context, batchId)',
       to: 'verifier.context)',
     },
@@ -131,18 +131,18 @@ export default [
   },
   {
     name: 'unknown-fields-skipped-at-once',
-    patch: { file: 'api/strict-json.ts', from: 'this.#skippedCount % skippedPerStep === 0', to: 'false' },
+    patch: { file: 'node/api/strict-json.ts', from: 'this.#skippedCount % skippedPerStep === 0', to: 'false' },
     killedBy: 'skips unknown values in steps',
   },
   {
     name: 'blob-commitments-checked-at-once',
-    patch: { file: 'blob-api/submitting.ts', from: 'await afterOtherWork(0)', to: 'continue' },
+    patch: { file: 'node/blob-api/submitting.ts', from: 'await afterOtherWork(0)', to: 'continue' },
     killedBy: 'other work runs while the commitments of a call are checked',
   },
   {
     name: 'blob-pieces-precede-size-check',
     patch: {
-      file: 'blob-api/submitting.ts',
+      file: 'node/blob-api/submitting.ts',
       from: 'hasLarge ? await this.#fitted(bySize, caller) : bySize',
       to: 'bySize',
     },
@@ -150,23 +150,23 @@ export default [
   },
   {
     name: 'gossip-control-lists-unbounded',
-    patch: { file: 'network/gossip/gossip-options.ts', from: '    decodeRpcLimits,\n', to: '' },
+    patch: { file: 'node/network/gossip/gossip-options.ts', from: '    decodeRpcLimits,\n', to: '' },
     killedBy: 'an envelope may have two control lists of a kind for each topic',
   },
   {
     name: 'costly-write-refunded',
-    patch: { file: 'api/context.ts', from: 'if (!isCostly) limiter', to: 'limiter' },
+    patch: { file: 'node/api/context.ts', from: 'if (!isCostly) limiter', to: 'limiter' },
     killedBy: 'count as whole requests',
   },
   {
     name: 'waits-not-counted-as-held',
-    patch: { file: 'api/server.ts', from: ' - context.waits.count', to: '' },
+    patch: { file: 'node/api/server.ts', from: ' - context.waits.count', to: '' },
     killedBy: 'streams and waits for finality together leave connections free',
   },
   {
     name: 'uncounted-signature-accepted',
     patch: {
-      file: 'replica/pool/prepared.ts',
+      file: 'node/replica/pool/prepared.ts',
       from: 'if (uncounted !== undefined) return uncounted',
       to: '',
     },
@@ -175,7 +175,7 @@ export default [
   {
     name: 'small-clients-exceed-the-backlog',
     patch: {
-      file: 'replica/pool/waiting-shares.ts',
+      file: 'node/replica/pool/waiting-shares.ts',
       from: 'client === undefined || this.#hasUsedShare(client, maxBytes)',
       to: 'client === undefined',
     },

@@ -1,9 +1,9 @@
 // Mutants that break what the specification assumes (spec/README.md), and those that need more than 64 views.
 import type { Mutant } from '../index.ts'
 
-const verify = 'network/frames/verify.ts'
-const limits = 'network/frames/forwarding-limits.ts'
-const quorum = 'quorum/quorum.ts'
+const verify = 'node/network/frames/verify.ts'
+const limits = 'node/network/frames/forwarding-limits.ts'
+const quorum = 'core/quorum/quorum.ts'
 const fromGossip = 'no node admits a forged frame from gossip'
 const whenSynchronous = 'no node admits a forged frame in the synchronous model'
 const fromReplies = 'no node takes a forged frame, final block or link from a reply'
@@ -21,12 +21,12 @@ export default [
   },
   {
     name: 'cache-ignores-statement',
-    patch: { file: 'network/frames/signatures.ts', from: 'this.#textOf(signed)', to: "''" },
+    patch: { file: 'node/network/frames/signatures.ts', from: 'this.#textOf(signed)', to: "''" },
     killedBy: whenSynchronous,
   },
   {
     name: 'cache-ignores-key',
-    patch: { file: 'network/frames/signatures.ts', from: '{publicKey}/', to: '{0}/' },
+    patch: { file: 'node/network/frames/signatures.ts', from: '{publicKey}/', to: '{0}/' },
     killedBy: 'a final block, with or without a given validator set',
   },
   {
@@ -71,7 +71,7 @@ export default [
   },
   {
     name: 'no-delay-bound',
-    patch: { file: 'codec/limits.ts', from: 'deltaMsBounds = [250,', to: 'deltaMsBounds = [0,' },
+    patch: { file: 'core/codec/limits.ts', from: 'deltaMsBounds = [250,', to: 'deltaMsBounds = [0,' },
     killedBy: 'only the synchronous model has a delay, of a second',
   },
   {
@@ -87,7 +87,7 @@ export default [
   {
     name: 'witness-below-its-votes',
     patch: {
-      file: 'replica/signing/signing-gate.ts',
+      file: 'node/replica/signing/signing-gate.ts',
       from: 'return isNeeded ? context.height : 0',
       to: 'return context.height',
     },
@@ -95,23 +95,23 @@ export default [
   },
   {
     name: 'append-not-synced',
-    patch: { file: 'storage/signing/record-file.ts', from: 'await handle.datasync()\n', to: ';\n' },
+    patch: { file: 'state/storage/signing/record-file.ts', from: 'await handle.datasync()\n', to: ';\n' },
     killedBy: 'resolves a write only after its syncs have ended',
   },
   {
     name: 'append-not-written-through',
-    patch: { file: 'storage/signing/record-file.ts', from: ' | syncFlag', to: '' },
+    patch: { file: 'state/storage/signing/record-file.ts', from: ' | syncFlag', to: '' },
     killedBy: 'appends with one synchronized write in the thread pool',
   },
   {
     name: 'inherited-record-not-synced',
-    patch: { file: 'storage/signing/signing-record.ts', from: 'options.file.sync?.()', to: 'undefined' },
+    patch: { file: 'state/storage/signing/signing-record.ts', from: 'options.file.sync?.()', to: 'undefined' },
     killedBy: 'is synced when a record is opened',
   },
   {
     name: 'compaction-not-awaited',
     patch: {
-      file: 'storage/signing/signing-record.ts',
+      file: 'state/storage/signing/signing-record.ts',
       from: 'await this.#replace(content)',
       to: 'void this.#replace(content)',
     },
@@ -120,7 +120,7 @@ export default [
   {
     name: 'lower-signature-reopens-heights',
     patch: {
-      file: 'storage/signing/double-sign-protection.ts',
+      file: 'state/storage/signing/double-sign-protection.ts',
       from: 'if (subject.height <= this.#top) return',
       to: '',
     },
@@ -129,7 +129,7 @@ export default [
   {
     name: 'voter-examines-64-views',
     patch: {
-      file: 'consensus/voting.ts',
+      file: 'core/consensus/voting.ts',
       from: 'below >= 0; below--',
       to: 'below >= Math.max(0, proposed.view - 64); below--',
     },
@@ -138,7 +138,7 @@ export default [
   {
     name: 'new-block-over-a-notarization',
     patch: {
-      file: 'consensus/voting.ts',
+      file: 'core/consensus/voting.ts',
       from: 'view?.nullification === undefined) return false',
       to: '(view?.nullification ?? view?.notarization) === undefined) return false',
     },
@@ -147,7 +147,7 @@ export default [
   {
     name: 'old-views-count-as-nullified',
     patch: {
-      file: 'consensus/voting.ts',
+      file: 'core/consensus/voting.ts',
       from: 'view?.nullification === undefined) return false',
       to: 'view?.nullification === undefined && below >= proposed.view - 64) return false',
     },
@@ -155,13 +155,13 @@ export default [
   },
   {
     name: 'restored-proposal-too-large',
-    patch: { file: 'replica/restart.ts', from: '.slice(-maxJustification)', to: '' },
+    patch: { file: 'node/replica/restart.ts', from: '.slice(-maxJustification)', to: '' },
     killedBy: 'a leader that restarts in a late view sends a proposal that others accept',
   },
   {
     name: 'listing-outlasts-an-invalid-block',
     patch: {
-      file: 'network/frames/signatures.ts',
+      file: 'node/network/frames/signatures.ts',
       from: 'return check() ? wanted : []\n    } finally {\n      this.#collecting = undefined',
       to: 'if (!check()) return []\nthis.#collecting = undefined\nreturn wanted\n} finally {',
     },
@@ -170,7 +170,7 @@ export default [
   {
     name: 'unknown-validator-proves-lag',
     patch: {
-      file: 'network/frames/admission.ts',
+      file: 'node/network/frames/admission.ts',
       from: 'if (!verified.ok) return this.#rejectUnlessUnknownSet(from, verified)',
       to: "if (provesLag && verified.rejected === 'unknown-set') this.#relevance.reportAhead(frame, from)\nif (!verified.ok) return this.#rejectUnlessUnknownSet(from, verified)",
     },
@@ -179,7 +179,7 @@ export default [
   {
     name: 'thread-reuses-job-ids',
     patch: {
-      file: 'threads/verifying-thread.ts',
+      file: 'node/threads/verifying-thread.ts',
       from: 'const id = this.#nextId++',
       to: 'const id = this.#pending.size',
     },
@@ -188,7 +188,7 @@ export default [
   {
     name: 'record-sync-ignores-symlink',
     patch: {
-      file: 'storage/signing/record-file.ts',
+      file: 'state/storage/signing/record-file.ts',
       from: 'dirname(behindLinks(this.#path))',
       to: 'dirname(this.#path)',
     },

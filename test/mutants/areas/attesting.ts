@@ -5,7 +5,7 @@ export default [
   {
     name: 'keeps-first-card',
     patch: {
-      file: 'replica/attesting/address-bindings.ts',
+      file: 'node/replica/attesting/address-bindings.ts',
       from: 'this.isCancelled(validator) || this.#hasAddress(shown)',
       to: 'this.#known.has(validator)',
     },
@@ -13,13 +13,13 @@ export default [
   },
   {
     name: 'signs-former-validators',
-    patch: { file: 'replica/attesting/list-keeper.ts', from: ' || !this.#namesNewest({ height })', to: '' },
+    patch: { file: 'node/replica/attesting/list-keeper.ts', from: ' || !this.#namesNewest({ height })', to: '' },
     killedBy: 'EA5: lists are signed',
   },
   {
     name: 'signs-shown-list',
     patch: {
-      file: 'replica/attesting/attesting.ts',
+      file: 'node/replica/attesting/attesting.ts',
       from: 'this.lists.bindings.learn(request.cards, from)',
       to: 'this.lists.bindings.all = () => [...request.cards]',
     },
@@ -28,7 +28,7 @@ export default [
   {
     name: 'signs-before-asking',
     patch: {
-      file: 'replica/attesting/list-keeper.ts',
+      file: 'node/replica/attesting/list-keeper.ts',
       from: 'list === undefined || !this.#hasAskedAll()',
       to: 'list === undefined',
     },
@@ -37,7 +37,7 @@ export default [
   {
     name: 'ignores-late-cards',
     patch: {
-      file: 'replica/attesting/list-keeper.ts',
+      file: 'node/replica/attesting/list-keeper.ts',
       from: '!this.#kept.leadTo(own) &&',
       to: '!this.#kept.all.some((list) => this.#namesNewest(list)) &&',
     },
@@ -46,7 +46,7 @@ export default [
   {
     name: 'forgets-signed-lists',
     patch: {
-      file: 'replica/attesting/kept-lists.ts',
+      file: 'node/replica/attesting/kept-lists.ts',
       from: '[...this.#lists, ...this.#signed.values()]',
       to: 'this.#lists',
     },
@@ -54,18 +54,18 @@ export default [
   },
   {
     name: 'counts-two-cards',
-    patch: { file: 'replica/attesting/kept-lists.ts', from: ' && !isUncounted(validator)', to: '' },
+    patch: { file: 'node/replica/attesting/kept-lists.ts', from: ' && !isUncounted(validator)', to: '' },
     killedBy: 'EA7: the signature of a validator with two address bindings does not end the collection',
   },
   {
     name: 'leaves-after-one-keeper',
-    patch: { file: 'replica/attesting/handover.ts', from: 'power > thresholds.faultyMax', to: 'power > 0' },
+    patch: { file: 'node/replica/attesting/handover.ts', from: 'power > thresholds.faultyMax', to: 'power > 0' },
     killedBy: 'EA8: an outgoing validator stays',
   },
   {
     name: 'signs-unchecked-tables',
     patch: {
-      file: 'replica/attesting/long-range.ts',
+      file: 'node/replica/attesting/long-range.ts',
       from: '(span) => this.#isProven(span)',
       to: 'async () => true',
     },
@@ -74,7 +74,7 @@ export default [
   {
     name: 'reads-range-without-limit',
     patch: {
-      file: 'replica/attesting/long-range.ts',
+      file: 'node/replica/attesting/long-range.ts',
       from: 'height === to || this.#leftBytes < 0',
       to: 'height === to',
     },
@@ -82,12 +82,12 @@ export default [
   },
   {
     name: 'signs-unchecked-blocks',
-    patch: { file: 'replica/attesting/range-blocks.ts', from: 'ids !== undefined &&', to: 'false &&' },
+    patch: { file: 'node/replica/attesting/range-blocks.ts', from: 'ids !== undefined &&', to: 'false &&' },
     killedBy: 'EA5: a block whose messages differ',
   },
   {
     name: 'keeps-unsigned-long-range',
-    patch: { file: 'ethereum/attested.ts', from: 'long.power >= long.threshold', to: 'true' },
+    patch: { file: 'client/ethereum/attested.ts', from: 'long.power >= long.threshold', to: 'true' },
     killedBy: 'EA10: a client falls back',
   },
 ] satisfies Mutant[]

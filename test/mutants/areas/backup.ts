@@ -5,7 +5,7 @@ export default [
   {
     name: 'restore-keeps-pool',
     patch: {
-      file: 'storage/backup/restored-database.ts',
+      file: 'state/storage/backup/restored-database.ts',
       from: "['poolBatch', 'logEntry',",
       to: "['logEntry',",
     },
@@ -13,7 +13,7 @@ export default [
   },
   {
     name: 'restore-keeps-foreign-signing-number',
-    patch: { file: 'storage/backup/restored-database.ts', from: 'isOwn ? []', to: 'true ? []' },
+    patch: { file: 'state/storage/backup/restored-database.ts', from: 'isOwn ? []', to: 'true ? []' },
     killedBy: 'gives a new member the chain without another',
   },
   {
@@ -23,13 +23,13 @@ export default [
   },
   {
     name: 'repository-on-unmounted-share',
-    patch: { file: 'systemd/install-backup.ts', from: '!options.allowsSameDisk', to: 'false' },
+    patch: { file: 'cli/systemd/install-backup.ts', from: '!options.allowsSameDisk', to: 'false' },
     killedBy: 'own file system only if a flag accepts that',
   },
   {
     name: 'restore-skips-recovery',
     patch: {
-      file: 'home/backup/restore.ts',
+      file: 'state/home/backup/restore.ts',
       from: 'if (votingKey !== undefined)',
       to: 'if (false)',
     },
@@ -38,7 +38,7 @@ export default [
   {
     name: 'restore-trusts-old-record',
     patch: {
-      file: 'home/backup/restore.ts',
+      file: 'state/home/backup/restore.ts',
       from: 'votingKey = isUpdate ?',
       to: 'votingKey = isUpdate || exists(homePaths(home).signingRecord) ?',
     },
@@ -46,28 +46,28 @@ export default [
   },
   {
     name: 'failed-restore-unmarks-home',
-    patch: { file: 'home/backup/restore.ts', from: 'unmark = undefined', to: '' },
+    patch: { file: 'state/home/backup/restore.ts', from: 'unmark = undefined', to: '' },
     killedBy: 'keeps a home refused if it fails after its first file',
   },
   {
     name: 'rotation-skips-recovery',
-    patch: { file: 'home/signing-file.ts', from: 'distrustWaitingKeys(home)', to: '' },
+    patch: { file: 'state/home/signing-file.ts', from: 'distrustWaitingKeys(home)', to: '' },
     killedBy: 'keys that waited in a copy of the home recover',
   },
   {
     name: 'restore-loses-block-ages',
-    patch: { file: 'home/backup/restore.ts', from: 'contents.blockAges ?? [0, 0]', to: '[]' },
+    patch: { file: 'state/home/backup/restore.ts', from: 'contents.blockAges ?? [0, 0]', to: '[]' },
     killedBy: 'and counts the blocks as new if the backup has none',
   },
   {
     name: 'backup-misses-a-value-file',
-    patch: { file: 'storage/backup/database-copy.ts', from: 'mayHaveMissed(before, after) || ', to: '' },
+    patch: { file: 'state/storage/backup/database-copy.ts', from: 'mayHaveMissed(before, after) || ', to: '' },
     killedBy: 'takes another round if a value file came and went unseen',
   },
   {
     name: 'backup-reuses-by-name',
     patch: {
-      file: 'storage/backup/file-copies.ts',
+      file: 'state/storage/backup/file-copies.ts',
       from: ' && Math.abs(other.mtimeMs - mtimeMs) < precisionMs',
       to: '',
     },
@@ -75,32 +75,32 @@ export default [
   },
   {
     name: 'linked-pages-truncated',
-    patch: { file: 'storage/pages/page-files.ts', from: 'await this.#unshare(last)', to: '' },
+    patch: { file: 'state/storage/pages/page-files.ts', from: 'await this.#unshare(last)', to: '' },
     killedBy: 'keeps a linked page file when the node truncates its own',
   },
   {
     name: 'backup-replaces-lost-blocks',
-    patch: { file: 'home/backup/backup.ts', from: 'requireNoLostBlocks(directory, database)', to: '' },
+    patch: { file: 'state/home/backup/backup.ts', from: 'requireNoLostBlocks(directory, database)', to: '' },
     killedBy: 'keeps the only copy of blocks that the home has lost',
   },
   {
     name: 'backup-trusts-name-and-size',
-    patch: { file: 'home/backup/backup-database.ts', from: '!verified.has(line)', to: 'verified.size === 0' },
+    patch: { file: 'state/home/backup/backup-database.ts', from: '!verified.has(line)', to: 'verified.size === 0' },
     killedBy: 'a damaged, truncated or missing file replaces no backup',
   },
   {
     name: 'backup-misses-the-last-value-file',
-    patch: { file: 'storage/backup/verify-copy.ts', from: '[...ranges, listsFrom(next)]', to: 'ranges' },
+    patch: { file: 'state/storage/backup/verify-copy.ts', from: '[...ranges, listsFrom(next)]', to: 'ranges' },
     killedBy: 'a damaged, truncated or missing file replaces no backup',
   },
   {
     name: 'backup-replaces-lost-keys',
-    patch: { file: 'home/backup/backup.ts', from: 'await requireNoLostFiles(draft, options)', to: '' },
+    patch: { file: 'state/home/backup/backup.ts', from: 'await requireNoLostFiles(draft, options)', to: '' },
     killedBy: 'keeps the only copy of keys, unless the home has retired them',
   },
   {
     name: 'backup-takes-an-empty-log',
-    patch: { file: 'storage/backup/live-files.ts', from: '!this.#isRetiringLog ||', to: 'true ||' },
+    patch: { file: 'state/storage/backup/live-files.ts', from: '!this.#isRetiringLog ||', to: 'true ||' },
     killedBy: 'waits until a compaction has retired an empty log',
   },
   {
@@ -110,17 +110,17 @@ export default [
   },
   {
     name: 'backup-ignores-interrupted-exchange',
-    patch: { file: 'home/backup/backup.ts', from: 'await finishExchange(directory)', to: '' },
+    patch: { file: 'state/home/backup/backup.ts', from: 'await finishExchange(directory)', to: '' },
     killedBy: 'stays restorable and guarded after a crash at any rename',
   },
   {
     name: 'backup-leaves-no-reserve',
-    patch: { file: 'storage/backup/room.ts', from: 'sizeBytes + this.#reserveBytes <=', to: 'sizeBytes <=' },
+    patch: { file: 'state/storage/backup/room.ts', from: 'sizeBytes + this.#reserveBytes <=', to: 'sizeBytes <=' },
     killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
   },
   {
     name: 'failed-backup-keeps-its-draft',
-    patch: { file: 'home/backup/destination.ts', from: '[old, draft, released]', to: '[old, released]' },
+    patch: { file: 'state/home/backup/destination.ts', from: '[old, draft, released]', to: '[old, released]' },
     killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
   },
 ] satisfies Mutant[]

@@ -10,7 +10,7 @@ export default [
   {
     name: 'dead-connection-is-reused',
     patch: {
-      file: 'client/core/connections.ts',
+      file: 'client/transport/connections.ts',
       from: 'if (currentOf.get(this.#origin) !== this) return',
       to: 'return',
     },
@@ -24,7 +24,7 @@ export default [
   {
     name: 'other-chain-hides-a-failure',
     patch: {
-      file: 'client/core/attempts.ts',
+      file: 'client/transport/attempts.ts',
       from: 'thrown instanceof ClientError && thrown.node === node && thrown.code === code',
       to: 'thrown instanceof ClientError',
     },
@@ -33,7 +33,7 @@ export default [
   {
     name: 'cancelled-survey-reports-nothing',
     patch: {
-      file: 'client/core/survey.ts',
+      file: 'client/transport/survey.ts',
       from: 'results.length || context',
       to: 'results.length && !context',
     },

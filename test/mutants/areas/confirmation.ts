@@ -5,7 +5,7 @@ export default [
   {
     name: 'peer-ahead-confirms',
     patch: {
-      file: 'network/peers/confirmation.ts',
+      file: 'node/network/peers/confirmation.ts',
       from: 'finalHeight > this.#options.handler.heightWindow().final',
       to: 'false',
     },
@@ -13,13 +13,13 @@ export default [
   },
   {
     name: 'restored-node-confirms-itself',
-    patch: { file: 'network/peers/confirmation.ts', from: ' && handler.status().holding.height > 0', to: '' },
+    patch: { file: 'node/network/peers/confirmation.ts', from: ' && handler.status().holding.height > 0', to: '' },
     killedBy: 'two restored validators and a removed one',
   },
   {
     name: 'replayed-validator-confirmed',
     patch: {
-      file: 'network/peers/confirmation.ts',
+      file: 'node/network/peers/confirmation.ts',
       from: '#hasQuorum(this.#noLaterBlock)',
       to: '#hasQuorum(this.#noLaterSet)',
     },
@@ -27,18 +27,18 @@ export default [
   },
   {
     name: 'later-link-confirms',
-    patch: { file: 'network/peers/set-queries.ts', from: 'reply.links.length === 0 && ', to: '' },
+    patch: { file: 'node/network/peers/set-queries.ts', from: 'reply.links.length === 0 && ', to: '' },
     killedBy: 'validators that are ahead confirm the set',
   },
   {
     name: 'unconfirmed-validator-writes',
-    patch: { file: 'network/frames/batch-limits.ts', from: 'access?.withholdsFrom(from)', to: 'false' },
+    patch: { file: 'node/network/frames/batch-limits.ts', from: 'access?.withholdsFrom(from)', to: 'false' },
     killedBy: 'also through a read-only account',
   },
   {
     name: 'unconfirmed-validator-skips-account',
     patch: {
-      file: 'network/frames/batch-limits.ts',
+      file: 'node/network/frames/batch-limits.ts',
       from: 'access?.isUnconfirmed(from)',
       to: 'false',
     },
@@ -46,18 +46,18 @@ export default [
   },
   {
     name: 'standby-strands-followers',
-    patch: { file: 'node/standby-blocks.ts', from: 'sets.validatorPeers.next.has(peer)', to: 'true' },
+    patch: { file: 'node/process/standby-blocks.ts', from: 'sets.validatorPeers.next.has(peer)', to: 'true' },
     killedBy: 'a closed quorum that depends on a standby',
   },
   {
     name: 'pending-change-confirms-nobody',
-    patch: { file: 'network/peers/confirmation.ts', from: ' || this.#isChangePending', to: '' },
+    patch: { file: 'node/network/peers/confirmation.ts', from: ' || this.#isChangePending', to: '' },
     killedBy: 'the outgoing set confirms itself',
   },
   {
     name: 'former-node-key-skips-account',
     patch: {
-      file: 'network/frames/batch-limits.ts',
+      file: 'node/network/frames/batch-limits.ts',
       from: ' || access?.isOutsider(author)',
       to: '',
     },
@@ -65,13 +65,13 @@ export default [
   },
   {
     name: 'restored-node-refuses-successors',
-    patch: { file: 'network/peers/access.ts', from: 'if (this.#mayBeSuccessor(peer)) return true', to: '' },
+    patch: { file: 'node/network/peers/access.ts', from: 'if (this.#mayBeSuccessor(peer)) return true', to: '' },
     killedBy: 'a restored founder finds the validators',
   },
   {
     name: 'former-validator-reads-blocks',
     patch: {
-      file: 'network/requests/withholding.ts',
+      file: 'node/network/requests/withholding.ts',
       from: 'access.withholdsFrom(from) ? [] : answers.blocks',
       to: 'answers.blocks',
     },
@@ -79,7 +79,7 @@ export default [
   },
   {
     name: 'former-validator-writes-batches',
-    patch: { file: 'network/frames/batch-limits.ts', from: "return 'unconfirmed'", to: 'return undefined' },
+    patch: { file: 'node/network/frames/batch-limits.ts', from: "return 'unconfirmed'", to: 'return undefined' },
     killedBy: 'an expelled founder gets nothing',
   },
 ] satisfies readonly Mutant[]

@@ -1,12 +1,12 @@
 // Voting rules of the default fault model.
 import type { Mutant } from '../index.ts'
 
-const voting = 'consensus/voting.ts'
-const proposing = 'consensus/proposing.ts'
+const voting = 'core/consensus/voting.ts'
+const proposing = 'core/consensus/proposing.ts'
 
 /** The signing record enforces the same rule as the core, and would mask the mutant in a simulation. */
 const bothOfOneView = {
-  file: 'storage/signing/double-sign-protection.ts',
+  file: 'state/storage/signing/double-sign-protection.ts',
   from: 'if (other === undefined) return',
   to: 'if (other === undefined || other !== undefined) return',
 }
@@ -16,11 +16,11 @@ export default [
     name: 'quorum-off-by-one',
     patch: [
       {
-        file: 'quorum/quorum.ts',
+        file: 'core/quorum/quorum.ts',
         from: 'powerTotal - faultyMax\n',
         to: 'Math.max(1, powerTotal - faultyMax - 1)\n',
       },
-      { file: 'quorum/quorum.ts', from: 'if (2 * quorum - powerTotal <= lyingMax)', to: 'if (lyingMax < 0)' },
+      { file: 'core/quorum/quorum.ts', from: 'if (2 * quorum - powerTotal <= lyingMax)', to: 'if (lyingMax < 0)' },
     ],
     killedBy: 'a quorum begins with exactly Q',
   },
@@ -40,7 +40,7 @@ export default [
   {
     name: 'restored-notarize-forgotten',
     patch: {
-      file: 'consensus/restoring.ts',
+      file: 'core/consensus/restoring.ts',
       from: 'else own[vote.kind]',
       to: "else if (vote.kind === 'finalize') own[vote.kind]",
     },
@@ -96,12 +96,12 @@ export default [
     name: 'leader-not-checked',
     patch: [
       {
-        file: 'consensus/proposals.ts',
+        file: 'core/consensus/proposals.ts',
         from: 'if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return\n',
         to: '',
       },
       {
-        file: 'consensus/proposals.ts',
+        file: 'core/consensus/proposals.ts',
         from: 'const isByLeader = block.header.leader === leaderOf(state.context.leaders, block.header.view)',
         to: 'const isByLeader = block.header.leader >= 0',
       },
@@ -116,7 +116,7 @@ export default [
   {
     name: 'view-timer-on-any-vote',
     patch: {
-      file: 'consensus/timers.ts',
+      file: 'core/consensus/timers.ts',
       from: 'exceedsByzantine(thresholds, powerOf(powers, state.votersSeen))',
       to: 'state.votersSeen.size > 0',
     },
@@ -125,7 +125,7 @@ export default [
   {
     name: 'timer-not-growing',
     patch: {
-      file: 'replica/voting/core-timers.ts',
+      file: 'node/replica/voting/core-timers.ts',
       from: 'this.#doubled(firstViewMs, fullViews)',
       to: 'pace.viewTimeoutMs',
     },
@@ -134,7 +134,7 @@ export default [
   {
     name: 'skip-renews-itself',
     patch: {
-      file: 'replica/voting/leader-turns.ts',
+      file: 'node/replica/voting/leader-turns.ts',
       from: "turn.standing !== 'skipped' || !hasFailed",
       to: 'true',
     },
@@ -142,13 +142,13 @@ export default [
   },
   {
     name: 'skipped-leader-never-tried',
-    patch: { file: 'replica/voting/leader-turns.ts', from: '!isTrial && ', to: '' },
+    patch: { file: 'node/replica/voting/leader-turns.ts', from: '!isTrial && ', to: '' },
     killedBy: 'a leader that is often slow is skipped',
   },
   {
     name: 'timely-turn-clears-debt',
     patch: {
-      file: 'replica/voting/leader-turns.ts',
+      file: 'node/replica/voting/leader-turns.ts',
       from: '(record?.debtMs ?? 0)',
       to: '0',
     },
@@ -157,7 +157,7 @@ export default [
   {
     name: 'probation-renews-itself',
     patch: {
-      file: 'replica/voting/leader-turns.ts',
+      file: 'node/replica/voting/leader-turns.ts',
       from: 'tookMs - 2 * allowedMs',
       to: 'tookMs - allowedMs',
     },
@@ -165,13 +165,13 @@ export default [
   },
   {
     name: 'distrust-without-limit',
-    patch: { file: 'replica/voting/leader-turns.ts', from: 'if (power > spare) continue', to: '' },
+    patch: { file: 'node/replica/voting/leader-turns.ts', from: 'if (power > spare) continue', to: '' },
     killedBy: 'no more power is distrusted than may be faulty',
   },
   {
     name: 'return-restores-trust',
     patch: {
-      file: 'replica/voting/leader-turns.ts',
+      file: 'node/replica/voting/leader-turns.ts',
       from: '[...demoted].filter',
       to: '[...(this.#demoted[0] ?? demoted)].filter',
     },
@@ -180,7 +180,7 @@ export default [
   {
     name: 'split-waits-full-time',
     patch: {
-      file: 'replica/voting/core-timers.ts',
+      file: 'node/replica/voting/core-timers.ts',
       from: '&& !hasNullifyVote?.(view)',
       to: '',
     },
@@ -188,13 +188,13 @@ export default [
   },
   {
     name: 'early-view-ends-early',
-    patch: { file: 'replica/voting/core-timers.ts', from: ' + this.#earlyMs', to: '' },
+    patch: { file: 'node/replica/voting/core-timers.ts', from: ' + this.#earlyMs', to: '' },
     killedBy: 'a view that started early',
   },
   {
     name: 'quiet-chain-forgives',
     patch: {
-      file: 'replica/voting/leader-turns.ts',
+      file: 'node/replica/voting/leader-turns.ts',
       from: 'forgivingMaxMs = 200',
       to: 'forgivingMaxMs = 1e9',
     },
@@ -202,13 +202,13 @@ export default [
   },
   {
     name: 'grace-not-adaptive',
-    patch: { file: 'replica/voting/core-timers.ts', from: 'graceShare * usualMs', to: 'usualMs' },
+    patch: { file: 'node/replica/voting/core-timers.ts', from: 'graceShare * usualMs', to: 'usualMs' },
     killedBy: 'the grace period is a part of the usual turn',
   },
   {
     name: 'timeout-ceiling-fixed',
     patch: {
-      file: 'replica/voting/view-pace.ts',
+      file: 'node/replica/voting/view-pace.ts',
       from: 'Math.max(this.#configuredMaxMs, this.#neededMs())',
       to: 'this.#configuredMaxMs',
     },
@@ -217,7 +217,7 @@ export default [
   {
     name: 'certificate-not-forwarded',
     patch: {
-      file: 'replica/voting/outputs.ts',
+      file: 'node/replica/voting/outputs.ts',
       from: "          transport.publish({ kind: 'certificate', certificate: output.certificate })\n",
       to: '',
     },
@@ -227,12 +227,12 @@ export default [
     name: 'own-votes-not-pushed-again',
     patch: [
       {
-        file: 'replica/peers/gossip-repair.ts',
+        file: 'node/replica/peers/gossip-repair.ts',
         from: 'own = ownFrames(core)',
         to: 'own = ownFrames(core).slice(0, 0)',
       },
       {
-        file: 'replica/peers/height-view.ts',
+        file: 'node/replica/peers/height-view.ts',
         from: "for (const [validator, vote] of votes) if (!held?.includes(validator)) frames.push({ kind: 'vote', vote })",
         to: "for (const [validator, vote] of []) if (!held?.includes(validator)) frames.push({ kind: 'vote', vote })",
       },
@@ -241,7 +241,7 @@ export default [
   },
   {
     name: 'absent-for-ever',
-    patch: { file: 'consensus/collecting.ts', from: 'if (!isAbsent || due', to: 'if (true || due' },
+    patch: { file: 'core/consensus/collecting.ts', from: 'if (!isAbsent || due', to: 'if (true || due' },
     killedBy: 'to it and to the next one, with an empty pool too',
   },
 ] satisfies Mutant[]

@@ -5,7 +5,7 @@ const file = 'cli/commands/validators/consequences.ts'
 export default [
   {
     name: 'attesters-need-no-spare',
-    patch: { file: 'quorum/quorum.ts', from: 'total - power <', to: 'total <' },
+    patch: { file: 'core/quorum/quorum.ts', from: 'total - power <', to: 'total <' },
     killedBy: 'an incoming validator that does not attest uses up',
   },
   {

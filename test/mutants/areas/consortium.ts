@@ -4,23 +4,23 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'rotated-record-looks-stale',
-    patch: { file: 'home/key-rotation.ts', from: 'votingKey }, number,', to: 'votingKey }, 0,' },
+    patch: { file: 'state/home/key-rotation.ts', from: 'votingKey }, number,', to: 'votingKey }, 0,' },
     killedBy: 'rotated keys wait until --finish',
   },
   {
     name: 'rotation-halts-the-chain',
-    patch: { file: 'home/key-rotation.ts', from: 'powerTotal - power >= quorum', to: 'powerTotal >= quorum' },
+    patch: { file: 'state/home/key-rotation.ts', from: 'powerTotal - power >= quorum', to: 'powerTotal >= quorum' },
     killedBy: 'keys stay in place while the node runs, or if the chain needs them',
   },
   {
     name: 'repeated-rotation-overwrites-old-keys',
-    patch: { file: 'home/key-rotation.ts', from: '!isRecordOf(votingKey, paths.signingRecord)', to: 'true' },
+    patch: { file: 'state/home/key-rotation.ts', from: '!isRecordOf(votingKey, paths.signingRecord)', to: 'true' },
     killedBy: 'an interrupted rotation is completed',
   },
   {
     name: 'signed-list-is-forgotten',
     patch: {
-      file: 'replica/attesting/kept-lists.ts',
+      file: 'node/replica/attesting/kept-lists.ts',
       from: 'for (const list of signed) this.noteSigned(list)',
       to: '',
     },
@@ -37,28 +37,28 @@ export default [
   },
   {
     name: 'recovering-validator-called-absent',
-    patch: { file: 'node/health/signing-view.ts', from: '!recovering.includes(each)', to: 'true' },
+    patch: { file: 'node/process/health/signing-view.ts', from: '!recovering.includes(each)', to: 'true' },
     killedBy: 'a validator names those whom it waits for',
   },
   {
     name: 'former-validator-opens-request',
-    patch: { file: 'membership/board.ts', from: 'signer.power === 0 || ', to: '' },
+    patch: { file: 'state/membership/board.ts', from: 'signer.power === 0 || ', to: '' },
     killedBy: 'only what a current validator has signed for the next set of this chain counts',
   },
   {
     name: 'replay-displaces-approval',
-    patch: { file: 'membership/board.ts', from: 'approved.sort(byLatestExpiry)', to: 'approved.reverse()' },
+    patch: { file: 'state/membership/board.ts', from: 'approved.sort(byLatestExpiry)', to: 'approved.reverse()' },
     killedBy: "a validator's rivals displace only its own approvals",
   },
   {
     name: 'request-expires-by-the-clock-alone',
-    patch: { file: 'membership/progress.ts', from: 'Math.max(finalBlockTime + 1, clock)', to: 'clock' },
+    patch: { file: 'state/membership/progress.ts', from: 'Math.max(finalBlockTime + 1, clock)', to: 'clock' },
     killedBy: "a request expires by the chain's time or the clock",
   },
   {
     name: 'one-validator-ends-grace-period',
     patch: {
-      file: 'network/peers/denials.ts',
+      file: 'node/network/peers/denials.ts',
       from: 'exceedsFaulty(newest.thresholds, powerOf(newest.powers, deniers.get(peerId) ?? []))',
       to: 'deniers.has(peerId)',
     },
@@ -67,7 +67,7 @@ export default [
   {
     name: 'review-hides-entries',
     patch: {
-      file: 'membership/current-set.ts',
+      file: 'state/membership/current-set.ts',
       from: 'Buffer.compare(rebuilt, bytes) !== 0',
       to: 'rebuilt.length === 0',
     },
@@ -84,13 +84,13 @@ export default [
   },
   {
     name: 'copy-of-junk-is-examined',
-    patch: { file: 'membership/board.ts', from: ' || record.hashes.has(hash)', to: '' },
+    patch: { file: 'state/membership/board.ts', from: ' || record.hashes.has(hash)', to: '' },
     killedBy: 'copies of a signed message are not examined again',
   },
   {
     name: 'junk-paced-by-count',
     patch: {
-      file: 'node/change-requests.ts',
+      file: 'node/process/change-requests.ts',
       from: 'restFactor * (elapsedMs() - this.#sliceFrom)',
       to: 'restFactor * sliceMs',
     },
@@ -98,22 +98,22 @@ export default [
   },
   {
     name: 'denial-misses-rotation',
-    patch: { file: 'membership/denials.ts', from: 'keysByLatest.get(latest) ?? []', to: 'named' },
+    patch: { file: 'state/membership/denials.ts', from: 'keysByLatest.get(latest) ?? []', to: 'named' },
     killedBy: 'a name denies the keys of its rotations',
   },
   {
     name: 'announced-denial-costs-quorum',
-    patch: { file: 'membership/denials.ts', from: 'power > leftPower', to: 'false' },
+    patch: { file: 'state/membership/denials.ts', from: 'power > leftPower', to: 'false' },
     killedBy: 'announced denials never cost a node its quorum',
   },
   {
     name: 'recorded-denial-ignores-applied-change',
-    patch: { file: 'network/peers/denials.ts', from: 'Object.keys(this.#recorded).length > 0', to: 'false' },
+    patch: { file: 'node/network/peers/denials.ts', from: 'Object.keys(this.#recorded).length > 0', to: 'false' },
     killedBy: 'the keys that release 0.9.0 recorded',
   },
   {
     name: 'withheld-signature-ignored',
-    patch: { file: 'node/accounts/open-requests.ts', from: 'sum + each.power', to: 'sum' },
+    patch: { file: 'node/process/accounts/open-requests.ts', from: 'sum + each.power', to: 'sum' },
     killedBy: "a request may have a quorum if only a denied validator's signature is missing",
   },
 ] satisfies Mutant[]

@@ -56,13 +56,13 @@ export default [
   },
   {
     name: 'expiry-gives-up-at-restart',
-    patch: { file: 'client/core/retries.ts', from: 'isDown(error) &&', to: 'false &&' },
+    patch: { file: 'client/transport/retries.ts', from: 'isDown(error) &&', to: 'false &&' },
     killedBy: 'expiry outlasts a restart of its node',
   },
   {
     name: 'busy-node-has-its-own-deadline',
     patch: {
-      file: 'client/core/requests.ts',
+      file: 'client/transport/requests.ts',
       from: 'return retry(context, onLiveConnection,',
       to: 'return retry({ ...context, signal: undefined, deadline: undefined }, onLiveConnection,',
     },
@@ -70,7 +70,7 @@ export default [
   },
   {
     name: 'other-chain-is-reported-for-each-status',
-    patch: { file: 'client/core/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
+    patch: { file: 'client/transport/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
     killedBy: 'a node of another chain is reported once, whatever the status',
   },
   {
@@ -157,7 +157,7 @@ export default [
   },
   {
     name: 'base64-unused-bits-accepted',
-    patch: { file: 'codec/base64.ts', from: 'padding === 0 ||', to: 'true ||' },
+    patch: { file: 'core/codec/base64.ts', from: 'padding === 0 ||', to: 'true ||' },
     killedBy: 'only the canonical base64 of a value is accepted in',
   },
   {
@@ -171,23 +171,23 @@ export default [
   },
   {
     name: 'timeout-covers-whole-body',
-    patch: { file: 'client/core/round-trip.ts', from: 'this.#silence.heard(part.value.length)', to: '' },
+    patch: { file: 'client/transport/round-trip.ts', from: 'this.#silence.heard(part.value.length)', to: '' },
     killedBy: 'a response may take any time while bytes arrive',
   },
   {
     name: 'trickle-never-ends',
-    patch: { file: 'client/core/silence.ts', from: 'nowMs > this.#trickleAtMs', to: 'false' },
+    patch: { file: 'client/transport/silence.ts', from: 'nowMs > this.#trickleAtMs', to: 'false' },
     killedBy: 'a response that only trickles fails',
   },
   {
     name: 'upload-gets-no-time',
-    patch: { file: 'client/core/exchange.ts', from: 'json?.length ?? 0', to: '0' },
+    patch: { file: 'client/transport/exchange.ts', from: 'json?.length ?? 0', to: '0' },
     killedBy: 'an upload gets the time that a slow line needs',
   },
   {
     name: 'downloads-compete',
     patch: {
-      file: 'client/core/downloads.ts',
+      file: 'client/transport/downloads.ts',
       from: 'sizeBytes >= advantage * (first.bytes - firstBytes)',
       to: 'true',
     },
@@ -195,12 +195,12 @@ export default [
   },
   {
     name: 'endless-download-wins',
-    patch: { file: 'client/core/downloads.ts', from: 'share: 1 / 8', to: 'share: 0' },
+    patch: { file: 'client/transport/downloads.ts', from: 'share: 1 / 8', to: 'share: 0' },
     killedBy: 'a node that fills a slow line without end is overtaken',
   },
   {
     name: 'any-block-ends-hold',
-    patch: { file: 'api/block-waits.ts', from: 'hasMatch(all, selection) && resolve()', to: 'resolve()' },
+    patch: { file: 'node/api/block-waits.ts', from: 'hasMatch(all, selection) && resolve()', to: 'resolve()' },
     killedBy: 'holds a request until a block has a message of its namespace',
   },
   {

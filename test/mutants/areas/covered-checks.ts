@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'covered-own-commitment',
-    patch: { file: 'replica/sync/open-sync.ts', from: 'undefined, isSelf)', to: 'undefined, () => false)' },
+    patch: { file: 'node/replica/sync/open-sync.ts', from: 'undefined, isSelf)', to: 'undefined, () => false)' },
     killedBy: 'block sync verifies a commitment in the name of its own validator',
   },
   {
     name: 'covered-leader-signature',
     patch: {
-      file: 'network/frames/verify.ts',
+      file: 'node/network/frames/verify.ts',
       from: 'this.#faultOfBlock(block, judges, checksCommitment) ??',
       to: '(checksCommitment ? undefined : this.#faultOfBlock(block, judges)) ??',
     },
@@ -19,7 +19,7 @@ export default [
   {
     name: 'covered-commitments-in-check',
     patch: {
-      file: 'network/frames/verify.ts',
+      file: 'node/network/frames/verify.ts',
       from: 'checksCommitment?.(validator) ?? true',
       to: 'checksCommitment?.(validator) ?? false',
     },
@@ -27,7 +27,7 @@ export default [
   },
   {
     name: 'covered-proof-in-check',
-    patch: { file: 'replica/blocks/execution.ts', from: "vrf === 'trust'", to: 'true' },
+    patch: { file: 'node/replica/blocks/execution.ts', from: "vrf === 'trust'", to: 'true' },
     killedBy: 'check finds the forgeries that block sync leaves',
   },
 ] satisfies Mutant[]

@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'old-resend-accepted',
-    patch: { file: 'replica/pool/retries.ts', from: 'since >= minSince', to: 'true' },
+    patch: { file: 'node/replica/pool/retries.ts', from: 'since >= minSince', to: 'true' },
     killedBy: 'a node takes a resend only as a duplicate',
   },
   {
     name: 'final-message-refused-as-expired',
     patch: {
-      file: 'replica/pool/retries.ts',
+      file: 'node/replica/pool/retries.ts',
       from: 'prepare(messages, options, areHeld)',
       to: 'prepare(messages, options)',
     },
@@ -19,7 +19,7 @@ export default [
   {
     name: 'lagging-node-refuses-a-valid-message',
     patch: {
-      file: 'node/api/admit-write.ts',
+      file: 'node/process/api/admit-write.ts',
       from: '!mayBeValidAtTip(submission, messages, replica, syncStatus)',
       to: 'true',
     },
@@ -27,13 +27,13 @@ export default [
   },
   {
     name: 'lagging-pruning-node-acknowledges',
-    patch: { file: 'node/api/admit-write.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
+    patch: { file: 'node/process/api/admit-write.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
     killedBy: 'a node that may skip blocks acknowledges only near the tip',
   },
   {
     name: 'since-may-be-a-time',
     patch: {
-      file: 'api/routes/messages.ts',
+      file: 'node/api/routes/messages.ts',
       from: '!looksLikeUnixTime(Number(text), ports.bestKnownHeight(), Date.now())',
       to: 'true',
     },
@@ -51,7 +51,7 @@ export default [
   {
     name: 'worst-failure-decides-a-retry',
     patch: {
-      file: 'client/core/retries.ts',
+      file: 'client/transport/retries.ts',
       from: 'const all = failuresOf(result)',
       to: 'const all = [result]',
     },

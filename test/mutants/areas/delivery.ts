@@ -5,7 +5,7 @@ export default [
   {
     name: 'needed-validator-resumes-unasked',
     patch: {
-      file: 'replica/signing/recovery-decision.ts',
+      file: 'node/replica/signing/recovery-decision.ts',
       from: 'thresholds.faultyMax === 0',
       to: 'thresholds.lyingMax === 0',
     },
@@ -14,7 +14,7 @@ export default [
   {
     name: 'no-gossip-without-a-quorum',
     patch: {
-      file: 'network/gossip/online-validators.ts',
+      file: 'node/network/gossip/online-validators.ts',
       from: ' && reachesQuorum()',
       to: '',
     },
@@ -23,7 +23,7 @@ export default [
   {
     name: 'online-by-heartbeats-alone',
     patch: {
-      file: 'network/gossip/online-validators.ts',
+      file: 'node/network/gossip/online-validators.ts',
       from: ' || this.#isRelayed(validator)',
       to: '',
     },
@@ -32,7 +32,7 @@ export default [
   {
     name: 'batches-not-chained',
     patch: {
-      file: 'replica/pool/pool-admission.ts',
+      file: 'node/replica/pool/pool-admission.ts',
       from: 'return predecessorsOf(batch).filter(',
       to: 'return predecessorsOf(batch).slice(0, 0).filter(',
     },
@@ -41,9 +41,9 @@ export default [
   {
     name: 'validators-list-by-own-receipt-only',
     patch: [
-      { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [pool]' },
+      { file: 'core/sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [pool]' },
       {
-        file: 'sequencing/inclusion-queues.ts',
+        file: 'core/sequencing/inclusion-queues.ts',
         from: '[fairShares(pool, set, cost), carried, pool]',
         to: '[pool]',
       },
@@ -53,15 +53,15 @@ export default [
   {
     name: 'fair-queue-alone',
     patch: [
-      { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: []' },
-      { file: 'sequencing/inclusion-queues.ts', from: 'cost), carried, pool]', to: 'cost)]' },
+      { file: 'core/sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: []' },
+      { file: 'core/sequencing/inclusion-queues.ts', from: 'cost), carried, pool]', to: 'cost)]' },
     ],
     killedBy: 'a message of the largest size does not starve while 900',
   },
   {
     name: 'accepted-message-expires',
     patch: {
-      file: 'replica/pool/lease.ts',
+      file: 'node/replica/pool/lease.ts',
       from: 'return set.eraBlocks > 0 &&',
       to: 'return set.eraBlocks < 0 &&',
     },
@@ -69,18 +69,18 @@ export default [
   },
   {
     name: 'followers-get-no-handover',
-    patch: { file: 'replica/peers/handover.ts', from: 'validator === null)', to: 'validator === -1)' },
+    patch: { file: 'node/replica/peers/handover.ts', from: 'validator === null)', to: 'validator === -1)' },
     killedBy: 'messages of a distant follower become final',
   },
   {
     name: 'author-served-in-order-of-receipt',
-    patch: { file: 'sequencing/inclusion-queues.ts', from: 'key: whole }', to: 'key: 0 }' },
+    patch: { file: 'core/sequencing/inclusion-queues.ts', from: 'key: whole }', to: 'key: 0 }' },
     killedBy: 'a quiet namespace passes a flood of 900 namespaces on the same node',
   },
   {
     name: 'lost-chain-handed-over-one-by-one',
     patch: {
-      file: 'replica/peers/handover.ts',
+      file: 'node/replica/peers/handover.ts',
       from: '? after.some((id) => stalled.has(id))',
       to: '? false',
     },
@@ -88,23 +88,23 @@ export default [
   },
   {
     name: 'late-download-not-hedged',
-    patch: { file: 'sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
+    patch: { file: 'core/sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
     killedBy: 'a source that stalls is hedged',
   },
   {
     name: 'other-sources-never-tried',
-    patch: { file: 'sync/race.ts', from: 'if (trialMs <= nowMs) return', to: 'if (trialMs <= 0) return' },
+    patch: { file: 'core/sync/race.ts', from: 'if (trialMs <= nowMs) return', to: 'if (trialMs <= 0) return' },
     killedBy: 'repair is not held up by slow peers',
   },
   {
     name: 'losing-hedge-not-cancelled',
-    patch: { file: 'sync/race.ts', from: '    this.#cancelLosers()\n', to: '' },
+    patch: { file: 'core/sync/race.ts', from: '    this.#cancelLosers()\n', to: '' },
     killedBy: 'repair is not held up by slow peers',
   },
   {
     name: 'late-winner-keeps-its-rank',
     patch: {
-      file: 'sync/race.ts',
+      file: 'core/sync/race.ts',
       from: 'transfer.firstBytesMs === undefined) {',
       to: 'transfer.startMs < 0) {',
     },
@@ -112,23 +112,23 @@ export default [
   },
   {
     name: 'slow-holder-asked-first',
-    patch: { file: 'sync/holders.ts', from: 'a.tookMs - b.tookMs', to: 'b.tookMs - a.tookMs' },
+    patch: { file: 'core/sync/holders.ts', from: 'a.tookMs - b.tookMs', to: 'b.tookMs - a.tookMs' },
     killedBy: 'cannot stretch the wait for a batch',
   },
   {
     name: 'fetched-final-block-dropped',
-    patch: { file: 'replica/peers/block-fetcher.ts', from: '      wanted.onReceived?.(block)\n', to: '' },
+    patch: { file: 'node/replica/peers/block-fetcher.ts', from: '      wanted.onReceived?.(block)\n', to: '' },
     killedBy: 'a block that was requested is passed on',
   },
   {
     name: 'small-blocks-in-short-ranges',
-    patch: { file: 'sync/block-sync.ts', from: 'max: 256', to: 'max: 32' },
+    patch: { file: 'core/sync/block-sync.ts', from: 'max: 256', to: 'max: 32' },
     killedBy: 'block sync gets 256 small blocks per request',
   },
   {
     name: 'hedge-ignores-round-trip',
     patch: {
-      file: 'sync/holders.ts',
+      file: 'core/sync/holders.ts',
       from: 'this.#options.roundTripMs?.(peer), tookMs ??',
       to: 'undefined, tookMs ??',
     },
@@ -137,7 +137,7 @@ export default [
   {
     name: 'gossip-repair-ignores-round-trip',
     patch: {
-      file: 'replica/peers/gossip-repair.ts',
+      file: 'node/replica/peers/gossip-repair.ts',
       from: 'initialRoundTrips = 2',
       to: 'initialRoundTrips = 0',
     },
@@ -146,7 +146,7 @@ export default [
   {
     name: 'dripping-peer-waited-for',
     patch: {
-      file: 'network/transport/streams.ts',
+      file: 'node/network/transport/streams.ts',
       from: 'movedBytes() - before >= progressMinBytesPerMs * timeoutMs',
       to: 'movedBytes() > before',
     },
@@ -155,7 +155,7 @@ export default [
   {
     name: 'request-awaits-confirmation',
     patch: {
-      file: 'network/requests/requests.ts',
+      file: 'node/network/requests/requests.ts',
       from: 'negotiateFully: false',
       to: 'negotiateFully: true',
     },
@@ -164,7 +164,7 @@ export default [
   {
     name: 'votes-stay-behind-batches',
     patch: {
-      file: 'network/gossip/direct.ts',
+      file: 'node/network/gossip/direct.ts',
       from: 'this.#isInPlace(peer) ||',
       to: 'this.#streams.has(peer) ||',
     },
@@ -173,7 +173,7 @@ export default [
   {
     name: 'vote-connection-outlives-first',
     patch: {
-      file: 'network/peers/vote-connections.ts',
+      file: 'node/network/peers/vote-connections.ts',
       from: 'indexOf(connection) > 0',
       to: 'includes(connection)',
     },
@@ -182,7 +182,7 @@ export default [
   {
     name: 'cut-off-validator-ready',
     patch: {
-      file: 'node/health/sync-status.ts',
+      file: 'node/process/health/sync-status.ts',
       from: 'away?.isCutOff === true',
       to: 'away?.isCutOff === null',
     },
@@ -190,38 +190,38 @@ export default [
   },
   {
     name: 'relayed-validators-not-heard',
-    patch: { file: 'node/health/sync-status.ts', from: ', ...presence.relayed()]', to: ']' },
+    patch: { file: 'node/process/health/sync-status.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',
   },
   {
     name: 'heartbeats-wait-for-the-old-clock',
-    patch: { file: 'network/gossip/heartbeats.ts', from: 'hasLapsed || ', to: '' },
+    patch: { file: 'node/network/gossip/heartbeats.ts', from: 'hasLapsed || ', to: '' },
     killedBy: 'heartbeats resume within two intervals after clocks step back',
   },
   {
     name: 'stalled-disk-holds-writers',
-    patch: { file: 'node/health/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '() => {}' },
+    patch: { file: 'node/process/health/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '() => {}' },
     killedBy: 'a stall ends the submissions that wait',
   },
   {
     name: 'stalled-node-not-left',
-    patch: { file: 'client/core/probes.ts', from: 'isDiskStalled({ body })', to: 'false' },
+    patch: { file: 'client/transport/probes.ts', from: 'isDiskStalled({ body })', to: 'false' },
     killedBy: 'a reader leaves the node, although it responds',
   },
   {
     name: 'late-vote-frames-a-validator',
-    patch: { file: 'node/health/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
+    patch: { file: 'node/process/health/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
     killedBy: "an unverified vote in another validator's name is not measured",
   },
   {
     name: 'stranded-by-a-claim',
-    patch: { file: 'node/health/stranding.ts', from: 'firstBlocks.some(', to: 'firstBlocks.every(' },
+    patch: { file: 'node/process/health/stranding.ts', from: 'firstBlocks.some(', to: 'firstBlocks.every(' },
     killedBy: 'is not stranded while any peer may have its next block',
   },
   {
     name: 'stranded-during-state-sync',
     patch: {
-      file: 'node/health/stranding.ts',
+      file: 'node/process/health/stranding.ts',
       from: "history !== 'all' &&",
       to: 'history === undefined &&',
     },
@@ -229,12 +229,12 @@ export default [
   },
   {
     name: 'stuck-validator-counts-as-online',
-    patch: { file: 'node/health/health.ts', from: ' || stuckAt !== undefined', to: '' },
+    patch: { file: 'node/process/health/health.ts', from: ' || stuckAt !== undefined', to: '' },
     killedBy: 'a stuck validator does not count as online',
   },
   {
     name: 'voting-validator-called-stuck',
-    patch: { file: 'node/health/presence.ts', from: 'this.#behind.delete(validator)', to: '' },
+    patch: { file: 'node/process/health/presence.ts', from: 'this.#behind.delete(validator)', to: '' },
     killedBy: 'a validator that votes is not stuck',
   },
 ] satisfies Mutant[]

@@ -1,9 +1,9 @@
 // What a node keeps or hands over when it crashes, stops or leaves: the submission log and the signing number's file.
 import type { Mutant } from '../index.ts'
 
-const log = 'replica/pool/submission-log.ts'
-const numberFile = 'storage/signing/number-file.ts'
-const leaving = 'replica/peers/leaving.ts'
+const log = 'node/replica/pool/submission-log.ts'
+const numberFile = 'state/storage/signing/number-file.ts'
+const leaving = 'node/replica/peers/leaving.ts'
 
 export default [
   {
@@ -43,18 +43,18 @@ export default [
   },
   {
     name: 'log-never-due',
-    patch: { file: 'replica/pool/submission.ts', from: 'else this.#timer.plan()', to: '' },
+    patch: { file: 'node/replica/pool/submission.ts', from: 'else this.#timer.plan()', to: '' },
     killedBy: 'each acknowledgement takes one write, no signature and no time',
   },
   {
     name: 'stopping-node-keeps-its-log',
-    patch: { file: 'node/node.ts', from: 'parts.add(() => replica.onStopping())', to: '' },
+    patch: { file: 'node/process/node.ts', from: 'parts.add(() => replica.onStopping())', to: '' },
     killedBy: 'a stopping validator hands its logged messages to its peers',
   },
   {
     name: 'stopping-node-drops-its-gossip',
     patch: {
-      file: 'network/gossip/gossip.ts',
+      file: 'node/network/gossip/gossip.ts',
       from: 'next !== undefined; next = this.#next())',
       to: 'false; )',
     },
@@ -116,13 +116,13 @@ export default [
   },
   {
     name: 'synced-number-only-in-its-file',
-    patch: { file: 'storage/level.ts', from: '!sync && this.#number.tryWrite', to: 'this.#number.tryWrite' },
+    patch: { file: 'state/storage/level.ts', from: '!sync && this.#number.tryWrite', to: 'this.#number.tryWrite' },
     killedBy: 'the signing number outlives the process at once',
   },
   {
     name: 'signature-sent-before-its-number',
     patch: {
-      file: 'replica/voting/outputs.ts',
+      file: 'node/replica/voting/outputs.ts',
       from: 'await store.noteSigningNumber(',
       to: 'void store.noteSigningNumber(',
     },
@@ -140,7 +140,7 @@ export default [
   {
     name: 'repeated-signing-number-not-awaited',
     patch: {
-      file: 'storage/chain-store.ts',
+      file: 'state/storage/chain-store.ts',
       from: '    }\n    await this.#numberWrite',
       to: '      await this.#numberWrite\n    }',
     },

@@ -10,7 +10,7 @@ export default [
   {
     name: 'span-jumps-ignore-max-bytes',
     patch: {
-      file: 'node/proofs/span-jumps.ts',
+      file: 'node/process/proofs/span-jumps.ts',
       from: 'let { roomBytes } = limit',
       to: 'let roomBytes = Infinity',
     },
@@ -18,7 +18,7 @@ export default [
   },
   {
     name: 'gossip-fields-repeat',
-    patch: { file: 'network/patches/strict-envelopes.ts', from: 'seen |= bit', to: 'seen = 0' },
+    patch: { file: 'node/network/patches/strict-envelopes.ts', from: 'seen |= bit', to: 'seen = 0' },
     killedBy: 'an envelope that would escape the limits on lists',
   },
 ] satisfies Mutant[]

@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'follower-mixes-namespaces',
-    patch: { file: 'replica/pool/own-batches.ts', from: 'if (isFollower())', to: 'if (!isFollower)' },
+    patch: { file: 'node/replica/pool/own-batches.ts', from: 'if (isFollower())', to: 'if (!isFollower)' },
     killedBy: 'hold one namespace each, so that none waits for another namespace',
   },
   {
     name: 'stuck-namespace-fills-pool',
     patch: {
-      file: 'node/accounts/write-watch.ts',
+      file: 'node/process/accounts/write-watch.ts',
       from: '!this.#finalAtMs.has(namespace)',
       to: 'this.#finalAtMs.size === 0',
     },
@@ -18,13 +18,13 @@ export default [
   },
   {
     name: 'follower-keeps-outsiders-batches',
-    patch: { file: 'network/network.ts', from: 'handler.onInheritedPermissioning?.()', to: 'handler' },
+    patch: { file: 'node/network/network.ts', from: 'handler.onInheritedPermissioning?.()', to: 'handler' },
     killedBy: "a follower that becomes permissioned drops an outsider's messages",
   },
   {
     name: 'no-trailer',
     patch: {
-      file: 'replica/pool/own-batches.ts',
+      file: 'node/replica/pool/own-batches.ts',
       from: 'hasTrailer ? [...leased, withId(trailerOf(after))] : leased',
       to: 'leased',
     },
@@ -33,7 +33,7 @@ export default [
   {
     name: 'group-not-withheld',
     patch: {
-      file: 'replica/pool/own-batches.ts',
+      file: 'node/replica/pool/own-batches.ts',
       from: 'if (mempool.isWithheld(batch.id)) this.#withheld.add(batch.id)',
       to: 'if (!batch) this.#withheld.add(batch.id)',
     },
@@ -42,7 +42,7 @@ export default [
   {
     name: 'later-messages-pass-a-refused-batch',
     patch: {
-      file: 'replica/pool/submission.ts',
+      file: 'node/replica/pool/submission.ts',
       from: 'if (!isAccepted) refusedIn.add(message.namespace)',
       to: '',
     },
@@ -51,7 +51,7 @@ export default [
   {
     name: 'orphan-admitted',
     patch: {
-      file: 'replica/pool/pool-admission.ts',
+      file: 'node/replica/pool/pool-admission.ts',
       from: 'if (missing.length > 0 &&',
       to: 'if (missing.length < 0 &&',
     },
@@ -60,7 +60,7 @@ export default [
   {
     name: 'anybody-releases',
     patch: {
-      file: 'replica/pool/orphans.ts',
+      file: 'node/replica/pool/orphans.ts',
       from: 'orphan.batch.author === author',
       to: 'orphan',
     },
@@ -69,7 +69,7 @@ export default [
   {
     name: 'no-release',
     patch: {
-      file: 'replica/pool/own-batches.ts',
+      file: 'node/replica/pool/own-batches.ts',
       from: 'if (batches.length === 0) return',
       to: 'if (batches.length >= 0) return',
     },
@@ -78,7 +78,7 @@ export default [
   {
     name: 'no-release-while-blocks-come',
     patch: {
-      file: 'replica/pool/own-batches.ts',
+      file: 'node/replica/pool/own-batches.ts',
       from: '? usualWaitBlocks : 0',
       to: '? Infinity : 0',
     },
@@ -87,7 +87,7 @@ export default [
   {
     name: 'no-release-from-a-stuck-node',
     patch: {
-      file: 'replica/pool/own-batches.ts',
+      file: 'node/replica/pool/own-batches.ts',
       from: 'isBlockComing() && !isBlockLate',
       to: 'isBlockComing()',
     },
@@ -96,7 +96,7 @@ export default [
   {
     name: 'gap-in-a-chain',
     patch: {
-      file: 'mempool/mempool.ts',
+      file: 'core/mempool/mempool.ts',
       from: 'after.every((id) => !this.#entries.has(id) || leaving.has(id))',
       to: 'after',
     },
@@ -105,7 +105,7 @@ export default [
   {
     name: 'listed-at-the-time-of-its-predecessor',
     patch: {
-      file: 'sequencing/listing.ts',
+      file: 'core/sequencing/listing.ts',
       from: '(times.get(id) ?? Infinity) + 1',
       to: 'times.get(id) ?? Infinity',
     },
@@ -113,23 +113,23 @@ export default [
   },
   {
     name: 'listed-without-predecessor',
-    patch: { file: 'sequencing/listing.ts', from: 'after.some((id) => left.has(id)) || ', to: '' },
+    patch: { file: 'core/sequencing/listing.ts', from: 'after.some((id) => left.has(id)) || ', to: '' },
     killedBy: 'a small batch does not pass a predecessor',
   },
   {
     name: 'abandoned-block-not-covered',
-    patch: { file: 'sequencing/listing.ts', from: 'omitted?.has(batch.id) !== true', to: 'false' },
+    patch: { file: 'core/sequencing/listing.ts', from: 'omitted?.has(batch.id) !== true', to: 'false' },
     killedBy: 'a commitment made ahead repeats the predecessors',
   },
   {
     name: 'certain-with-f-plus-one-listers',
-    patch: { file: 'sequencing/listing.ts', from: 'power - thresholds.faultyMax', to: 'power' },
+    patch: { file: 'core/sequencing/listing.ts', from: 'power - thresholds.faultyMax', to: 'power' },
     killedBy: 'a batch is certain if power above 2f lists it',
   },
   {
     name: 'nothing-carried-over',
     patch: {
-      file: 'sequencing/inclusion-queues.ts',
+      file: 'core/sequencing/inclusion-queues.ts',
       from: 'carriedOver(pool, previous, height)',
       to: 'carriedOver(pool, [], height)',
     },
@@ -137,18 +137,18 @@ export default [
   },
   {
     name: 'oldest-not-always-listed',
-    patch: { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [carried]' },
+    patch: { file: 'core/sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [carried]' },
     killedBy: 'a batch of the largest size becomes final while small ones',
   },
   {
     name: 'quiet-namespace-waits',
-    patch: { file: 'sequencing/inclusion-queues.ts', from: 'shortestChainFirst(own, cost))', to: 'own)' },
+    patch: { file: 'core/sequencing/inclusion-queues.ts', from: 'shortestChainFirst(own, cost))', to: 'own)' },
     killedBy: 'passes a flood of 900 namespaces at v0',
   },
   {
     name: 'a-share-for-every-key',
     patch: {
-      file: 'sequencing/inclusion-queues.ts',
+      file: 'core/sequencing/inclusion-queues.ts',
       from: '(nodeKeys.has(batch.author) ? batch.author : undefined)',
       to: 'batch.author',
     },
@@ -157,7 +157,7 @@ export default [
   {
     name: 'quiet-namespace-packed-with-a-flood',
     patch: {
-      file: 'replica/pool/waiting-shares.ts',
+      file: 'node/replica/pool/waiting-shares.ts',
       from: 'bytes + this.#namespaces.get(namespace)',
       to: '200',
     },
@@ -166,7 +166,7 @@ export default [
   {
     name: 'lease-not-renewed',
     patch: {
-      file: 'replica/pool/renewal.ts',
+      file: 'node/replica/pool/renewal.ts',
       from: 'if (!lease.isEnding) return []',
       to: 'if (lease) return []',
     },
@@ -175,7 +175,7 @@ export default [
   {
     name: 'expired-batch-outlives-its-copy',
     patch: {
-      file: 'mempool/mempool.ts',
+      file: 'core/mempool/mempool.ts',
       from: 'noteSpent(this.#live.advanceTo(nextHeight))',
       to: 'noteSpent([...this.#live.advanceTo(nextHeight)].filter(({ batch }) => !batch.messageIds.some((id) => this.#live.has(id))))',
     },
@@ -183,13 +183,13 @@ export default [
   },
   {
     name: 'renewable-message-reported-expired',
-    patch: { file: 'mempool/mempool.ts', from: 'unrenewable.has(id) && ', to: '' },
+    patch: { file: 'core/mempool/mempool.ts', from: 'unrenewable.has(id) && ', to: '' },
     killedBy: 'lease is not reported as an expiry',
   },
   {
     name: 'no-room-left-for-last-heights',
     patch: {
-      file: 'replica/pool/packing.ts',
+      file: 'node/replica/pool/packing.ts',
       from: 'sizeBytes += leasedSizeOf(item)',
       to: 'sizeBytes += item.sizeBytes',
     },
@@ -197,13 +197,13 @@ export default [
   },
   {
     name: 'shares-lost-at-renewal',
-    patch: { file: 'replica/pool/renewal.ts', from: ', replaces: batch.id', to: '' },
+    patch: { file: 'node/replica/pool/renewal.ts', from: ', replaces: batch.id', to: '' },
     killedBy: 'backlog still counts against its namespace and client',
   },
   {
     name: 'later-message-outlives-an-earlier-one',
     patch: {
-      file: 'replica/pool/lease.ts',
+      file: 'node/replica/pool/lease.ts',
       from: 'const end = this.#currentEnd()',
       to: 'const end = Infinity',
     },
@@ -212,7 +212,7 @@ export default [
   {
     name: 'handover-to-validators-only',
     patch: {
-      file: 'replica/peers/handover.ts',
+      file: 'node/replica/peers/handover.ts',
       from: '...inTurn(others, otherPeersMax, offers)',
       to: '',
     },
@@ -221,7 +221,7 @@ export default [
   {
     name: 'line-without-share-for-the-rest',
     patch: {
-      file: 'sequencing/inclusion-queues.ts',
+      file: 'core/sequencing/inclusion-queues.ts',
       from: 'interleave([fairShares(pool, set, cost), carried, pool], cost)',
       to: '[...carried, ...interleave([fairShares(pool, set, cost), pool], cost)]',
     },
@@ -230,7 +230,7 @@ export default [
   {
     name: 'shares-by-namespace-alone',
     patch: {
-      file: 'sequencing/inclusion-queues.ts',
+      file: 'core/sequencing/inclusion-queues.ts',
       from: 'fairShares(pool, set, cost)',
       to: 'shortestChainFirst(pool, cost)',
     },
@@ -239,7 +239,7 @@ export default [
   {
     name: 'next-commitment-lists-this-height',
     patch: {
-      file: 'replica/voting/pool-commitments.ts',
+      file: 'node/replica/voting/pool-commitments.ts',
       from: 'if (assuming === undefined) return new Set()',
       to: 'return new Set()',
     },
@@ -248,7 +248,7 @@ export default [
   {
     name: 'leader-never-lists-last',
     patch: {
-      file: 'replica/voting/commitment-timing.ts',
+      file: 'node/replica/voting/commitment-timing.ts',
       from: '[0] === nextVoters.self',
       to: '[0] === -1',
     },
@@ -257,7 +257,7 @@ export default [
   {
     name: 'slow-leader-lists-last',
     patch: {
-      file: 'replica/voting/commitment-timing.ts',
+      file: 'node/replica/voting/commitment-timing.ts',
       from: 'signaturesPerRoundTrip * this.#signingMs',
       to: '0',
     },
@@ -265,13 +265,13 @@ export default [
   },
   {
     name: 'leader-outruns-its-remote-signer',
-    patch: { file: 'replica/voting/commitment-timing.ts', from: ' || this.#signingMs >= patienceMs', to: '' },
+    patch: { file: 'node/replica/voting/commitment-timing.ts', from: ' || this.#signingMs >= patienceMs', to: '' },
     killedBy: 'slower than the grace period still attaches its own commitment',
   },
   {
     name: 'busy-taken-for-distant',
     patch: {
-      file: 'replica/peers/round-trip.ts',
+      file: 'node/replica/peers/round-trip.ts',
       from: 'roundTripMs < lowest.roundTripMs ||',
       to: 'true ||',
     },
@@ -279,17 +279,17 @@ export default [
   },
   {
     name: 'backlogged-leader-lists-last',
-    patch: { file: 'replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
+    patch: { file: 'node/replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
     killedBy: 'a leader with batches for a whole block does not sign twice in a row',
   },
   {
     name: 'batches-miss-the-finalize-vote',
-    patch: { file: 'replica/voting/outputs.ts', from: "(kind === 'finalize' &&", to: '(false &&' },
+    patch: { file: 'node/replica/voting/outputs.ts', from: "(kind === 'finalize' &&", to: '(false &&' },
     killedBy: 'a leader of four lists its batches last',
   },
   {
     name: 'tiny-messages-weigh-their-bytes',
-    patch: { file: 'sequencing/weight.ts', from: 'leastWeightOf(limits) * messages.length', to: '0' },
+    patch: { file: 'core/sequencing/weight.ts', from: 'leastWeightOf(limits) * messages.length', to: '0' },
     killedBy: 'fill a default block at 16,384 messages',
   },
 ] satisfies Mutant[]

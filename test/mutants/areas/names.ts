@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'lookup-for-each-dial',
-    patch: { file: 'dns/names.ts', from: 'this.#lookups.get(host) ?? this.#start', to: 'this.#start' },
+    patch: { file: 'node/dns/names.ts', from: 'this.#lookups.get(host) ?? this.#start', to: 'this.#start' },
     killedBy: 'a slow lookup outlives its callers',
   },
   {
     name: 'last-answer-unused',
     patch: {
-      file: 'dns/names.ts',
+      file: 'node/dns/names.ts',
       from: 'if (!this.#addresses.has(host)) throw',
       to: 'if (resolution.problem) throw',
     },
@@ -18,12 +18,12 @@ export default [
   },
   {
     name: 'signer-lookup-within-its-timeout',
-    patch: { file: 'signer/client.ts', from: 'if (host === undefined) {', to: 'if (true) {' },
+    patch: { file: 'node/signer/client.ts', from: 'if (host === undefined) {', to: 'if (true) {' },
     killedBy: "a signer's time to respond starts after the lookup of its name",
   },
   {
     name: 'parent-cgroups-ignored',
-    patch: { file: 'node/process-limits.ts', from: 'parts.slice(0, at + 1)', to: 'parts' },
+    patch: { file: 'node/process/process-limits.ts', from: 'parts.slice(0, at + 1)', to: 'parts' },
     killedBy: 'the limit on tasks is the lowest',
   },
 ] satisfies Mutant[]

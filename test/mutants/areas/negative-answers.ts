@@ -4,12 +4,12 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'stale-404-is-unmarked',
-    patch: { file: 'api/withholding.ts', from: 'markNotFound(ports, reply, error)', to: 'error' },
+    patch: { file: 'node/api/withholding.ts', from: 'markNotFound(ports, reply, error)', to: 'error' },
     killedBy: 'absence is not concluded from nodes that know they are behind',
   },
   {
     name: 'stale-node-serves-attesters',
-    patch: { file: 'api/routes/attestations.ts', from: "query.stale !== 'true'", to: 'false' },
+    patch: { file: 'node/api/routes/attestations.ts', from: "query.stale !== 'true'", to: 'false' },
     killedBy: 'a node that is not ready tells no relayer that there is nothing newer',
   },
   {
@@ -19,12 +19,12 @@ export default [
   },
   {
     name: 'stale-response-ends-failover',
-    patch: { file: 'client/core/requests.ts', from: 'reply.notReady !== undefined', to: 'false' },
+    patch: { file: 'client/transport/requests.ts', from: 'reply.notReady !== undefined', to: 'false' },
     killedBy: 'the latest validators and attesters come from a current node',
   },
   {
     name: 'lag-ends-at-stale-tip',
-    patch: { file: 'api/staleness.ts', from: '? known : tip', to: '? tip : tip' },
+    patch: { file: 'node/api/staleness.ts', from: '? known : tip', to: '? tip : tip' },
     killedBy: 'lag includes the blocks that its nodes know they lack',
   },
 ] satisfies readonly Mutant[]

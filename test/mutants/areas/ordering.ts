@@ -1,7 +1,7 @@
 // The pool, and the content and order of blocks.
 import type { Mutant } from '../index.ts'
 
-const order = 'sequencing/order.ts'
+const order = 'core/sequencing/order.ts'
 
 export default [
   {
@@ -42,7 +42,7 @@ export default [
   {
     name: 'duplicate-id-not-skipped',
     patch: {
-      file: 'replica/blocks/execution.ts',
+      file: 'node/replica/blocks/execution.ts',
       from: 'isMessageInChain: (id) => known.has(id)',
       to: 'isMessageInChain: (id) => known.has(id) && false',
     },
@@ -50,13 +50,13 @@ export default [
   },
   {
     name: 'expired-not-skipped',
-    patch: { file: 'sequencing/content.ts', from: 'if (isNew && isDue(message) && ', to: 'if (isNew && ' },
+    patch: { file: 'core/sequencing/content.ts', from: 'if (isNew && isDue(message) && ', to: 'if (isNew && ' },
     killedBy: 'are taken at the height they name and expired at the next',
   },
   {
     name: 'era-window-one-short',
     patch: {
-      file: 'sequencing/eras.ts',
+      file: 'core/sequencing/eras.ts',
       from: 'height - plan.eraBlocks + 1',
       to: 'height - plan.eraBlocks + 2',
     },
@@ -65,7 +65,7 @@ export default [
   {
     name: 'life-one-longer',
     patch: {
-      file: 'sequencing/eras.ts',
+      file: 'core/sequencing/eras.ts',
       from: 'lastHeight < height + plan.eraBlocks',
       to: 'lastHeight <= height + plan.eraBlocks',
     },
@@ -74,7 +74,7 @@ export default [
   {
     name: 'pool-wiped-after-block',
     patch: {
-      file: 'mempool/mempool.ts',
+      file: 'core/mempool/mempool.ts',
       from: '    kill(messageIds)\n',
       to: '    kill(messageIds)\n    for (const entry of [...this.#entries.values()]) leave(entry)\n',
     },
@@ -82,13 +82,13 @@ export default [
   },
   {
     name: 'listed-batch-dropped',
-    patch: { file: 'replica/blocks/held-batches.ts', from: 'untilHeight > 0 || ', to: '' },
+    patch: { file: 'node/replica/blocks/held-batches.ts', from: 'untilHeight > 0 || ', to: '' },
     killedBy: 'a listed batch is kept until the height of the last commitment',
   },
   {
     name: 'listed-batches-not-fetched',
     patch: {
-      file: 'replica/peers/batch-fetcher.ts',
+      file: 'node/replica/peers/batch-fetcher.ts',
       from: '    if (this.#isStopped) return\n    const { height, holders',
       to: '    if (!this.#isStopped) return\n    const { height, holders',
     },
@@ -97,7 +97,7 @@ export default [
   {
     name: 'answered-before-disk',
     patch: {
-      file: 'replica/pool/submission.ts',
+      file: 'node/replica/pool/submission.ts',
       from: 'await batches.save()',
       to: 'void batches.save()',
     },
@@ -106,7 +106,7 @@ export default [
   {
     name: 'late-batch-discarded',
     patch: {
-      file: 'replica/peers/batch-fetcher.ts',
+      file: 'node/replica/peers/batch-fetcher.ts',
       from: '({ id }) => missing.has(id)',
       to: '({ id }) => this.#wants.has(id)',
     },
@@ -114,7 +114,7 @@ export default [
   },
   {
     name: 'listed-batch-forgotten-unasked',
-    patch: { file: 'replica/peers/batch-fetcher.ts', from: ' && wasAsked', to: '' },
+    patch: { file: 'node/replica/peers/batch-fetcher.ts', from: ' && wasAsked', to: '' },
     killedBy: 'a batch that is listed anew is asked for',
   },
 ] satisfies Mutant[]

@@ -50,12 +50,12 @@ export default [
   },
   {
     name: 'description-requires-no-token',
-    patch: { file: 'api/description.ts', from: 'security: [{ bearerAuth: [] }, {}],', to: '' },
+    patch: { file: 'node/api/description.ts', from: 'security: [{ bearerAuth: [] }, {}],', to: '' },
     killedBy: 'declares an optional bearer token for every route that may need one',
   },
   {
     name: 'description-closes-responses',
-    patch: { file: 'api/description.ts', from: 'schemas[name] = open(schema)', to: 'schemas[name] = schema' },
+    patch: { file: 'node/api/description.ts', from: 'schemas[name] = open(schema)', to: 'schemas[name] = schema' },
     killedBy: 'allows further fields in the responses of /v1, and in no request',
   },
 ] satisfies readonly Mutant[]

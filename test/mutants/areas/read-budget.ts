@@ -1,7 +1,7 @@
 // The read budget (docs/guides/reading.md).
 import type { Mutant } from '../index.ts'
 
-const budget = 'api/budget/read-budget.ts'
+const budget = 'node/api/budget/read-budget.ts'
 
 export default [
   {
@@ -26,28 +26,28 @@ export default [
   },
   {
     name: 'reads-never-rest',
-    patch: { file: 'api/budget/slices.ts', from: 'this.#allowance.charge(chargedMs, this.#now())', to: '' },
+    patch: { file: 'node/api/budget/slices.ts', from: 'this.#allowance.charge(chargedMs, this.#now())', to: '' },
     killedBy: 'a long read runs in short slices',
   },
   {
     name: 'long-work-ignores-new-connections',
-    patch: { file: 'api/budget/long-work.ts', from: 'seenCount !== acceptedCount &&', to: 'false &&' },
+    patch: { file: 'node/api/budget/long-work.ts', from: 'seenCount !== acceptedCount &&', to: 'false &&' },
     killedBy: 'long work pauses until all waiting connections are accepted',
   },
   {
     name: 'large-requests-overtake-long-work',
-    patch: { file: 'api/budget/long-work.ts', from: 'while (pausedCount > 0)', to: 'if (false)' },
+    patch: { file: 'node/api/budget/long-work.ts', from: 'while (pausedCount > 0)', to: 'if (false)' },
     killedBy: 'a large request starts only after long work that is under way',
   },
   {
     name: 'write-window-doubled',
-    patch: { file: 'api/budget/write-budget.ts', from: 'windowBytes = 1024', to: 'windowBytes = 2048' },
+    patch: { file: 'node/api/budget/write-budget.ts', from: 'windowBytes = 1024', to: 'windowBytes = 2048' },
     killedBy: 'an overloaded server handles one full array per iteration',
   },
   {
     name: 'body-parsed-before-its-turn',
     patch: {
-      file: 'api/context.ts',
+      file: 'node/api/context.ts',
       from: 'const due = turnToParse(context, request, costBytes)',
       to: "parseJson(body, ''); const due = turnToParse(context, request, costBytes)",
     },

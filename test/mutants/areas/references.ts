@@ -5,7 +5,7 @@ export default [
   {
     name: 'references-for-small-proposals',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: 'validatorCount > thresholdBytes',
       to: 'validatorCount > 0',
     },
@@ -13,18 +13,18 @@ export default [
   },
   {
     name: 'references-to-late-authors',
-    patch: { file: 'network/references/references.ts', from: ' && prompt.has(commitment.validator)', to: '' },
+    patch: { file: 'node/network/references/references.ts', from: ' && prompt.has(commitment.validator)', to: '' },
     killedBy: 'an older release gets no reference',
   },
   {
     name: 'references-requests-forgotten',
-    patch: { file: 'network/references/references.ts', from: 'requested?.has(author) !== true', to: 'true' },
+    patch: { file: 'node/network/references/references.ts', from: 'requested?.has(author) !== true', to: 'true' },
     killedBy: 'after which that leader attaches it',
   },
   {
     name: 'references-attached-for-all-on-one-request',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: 'this.#requested.get(sets.members.get(peer) ?? -1)',
       to: '[...this.#requested.values()][0]',
     },
@@ -32,13 +32,13 @@ export default [
   },
   {
     name: 'references-attached-after-foreign-requests',
-    patch: { file: 'network/references/references.ts', from: 'if (isOwn) ', to: '' },
+    patch: { file: 'node/network/references/references.ts', from: 'if (isOwn) ', to: '' },
     killedBy: 'do not make a validator attach commitments',
   },
   {
     name: 'references-to-foreign-blocks',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: ' && record.proposal.block.header.leader === sender',
       to: '',
     },
@@ -47,7 +47,7 @@ export default [
   {
     name: 'references-answered-without-limit',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: ' && !proposed.sentTo.get(validator)?.has(sender)',
       to: '',
     },
@@ -56,7 +56,7 @@ export default [
   {
     name: 'references-displaced-by-replay',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: '(height - last.height || view - last.view) <= 0',
       to: 'false',
     },
@@ -65,7 +65,7 @@ export default [
   {
     name: 'references-from-any-validator',
     patch: {
-      file: 'network/references/references.ts',
+      file: 'node/network/references/references.ts',
       from: 'record.proposal.leader === sender && record.proposal.block.header.leader === sender',
       to: 'true',
     },
@@ -73,18 +73,18 @@ export default [
   },
   {
     name: 'references-requested-at-once',
-    patch: { file: 'network/references/rebuilding.ts', from: 'roundTrips: 1 / 2', to: 'roundTrips: 0' },
+    patch: { file: 'node/network/references/rebuilding.ts', from: 'roundTrips: 1 / 2', to: 'roundTrips: 0' },
     killedBy: 'still in flight completes the proposal',
   },
   {
     name: 'references-awaited-longer-than-a-turn',
-    patch: { file: 'replica/replica.ts', from: 'this.#parts.turns?.usualMs', to: 'undefined' },
+    patch: { file: 'node/replica/replica.ts', from: 'this.#parts.turns?.usualMs', to: 'undefined' },
     killedBy: 'just before a voter would request them',
   },
   {
     name: 'references-take-any-version',
     patch: {
-      file: 'network/references/rebuilding.ts',
+      file: 'node/network/references/rebuilding.ts',
       from: ' || wanted !== this.#known.fingerprintOf(commitment, proposal.blockId)',
       to: '',
     },
@@ -92,13 +92,13 @@ export default [
   },
   {
     name: 'references-requested-from-leader-alone',
-    patch: { file: 'network/references/rebuilding.ts', from: 'othersPerRetry = 2', to: 'othersPerRetry = 0' },
+    patch: { file: 'node/network/references/rebuilding.ts', from: 'othersPerRetry = 2', to: 'othersPerRetry = 0' },
     killedBy: 'if the leader dies after its reference',
   },
   {
     name: 'references-grow-without-bound',
     patch: {
-      file: 'network/references/rebuilding.ts',
+      file: 'node/network/references/rebuilding.ts',
       from: 'pending.sizeBytes > maxGossipFrameBytes',
       to: 'false',
     },
@@ -106,13 +106,13 @@ export default [
   },
   {
     name: 'references-wait-for-held-commitments',
-    patch: { file: 'network/gossip/outgoing.ts', from: ' && !references?.isLarge(frame.commitment)', to: '' },
+    patch: { file: 'node/network/gossip/outgoing.ts', from: ' && !references?.isLarge(frame.commitment)', to: '' },
     killedBy: 'may leave out goes to all validators at once',
   },
   {
     name: 'references-flooded-in-full',
     patch: {
-      file: 'network/gossip/outgoing.ts',
+      file: 'node/network/gossip/outgoing.ts',
       from: 'isReferred && this.#options.reachesQuorum()',
       to: 'false',
     },

@@ -1,7 +1,7 @@
 // Bugs that halt the chain, or strand a message, where validators reach each other only through other nodes.
 import type { Mutant } from '../index.ts'
 
-const repair = 'replica/peers/gossip-repair.ts'
+const repair = 'node/replica/peers/gossip-repair.ts'
 
 export default [
   {
@@ -16,15 +16,15 @@ export default [
   {
     name: 'relays-carry-only-the-oldest-batches',
     patch: [
-      { file: 'replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
-      { file: 'replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
+      { file: 'node/replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
+      { file: 'node/replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
       { file: repair, from: 'missing.onStalled()', to: '' },
     ],
     killedBy: 'relays carry a backlog that the validators have listed',
   },
   {
     name: 'handover-waits-ten-seconds',
-    patch: { file: 'replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
+    patch: { file: 'node/replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
     killedBy: 'the wait doubles with each offer, up to four seconds',
   },
   {
@@ -49,18 +49,18 @@ export default [
   },
   {
     name: 'same-batches-in-every-handover',
-    patch: { file: 'replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
+    patch: { file: 'node/replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
     killedBy: 'batches that stay in the pool do not keep later ones from being offered',
   },
   {
     name: 'handover-trusts-a-direct-quorum',
-    patch: { file: 'replica/peers/handover.ts', from: 'offersToQuorum = 4', to: 'offersToQuorum = Infinity' },
+    patch: { file: 'node/replica/peers/handover.ts', from: 'offersToQuorum = 4', to: 'offersToQuorum = Infinity' },
     killedBy: 'a batch is offered to every peer in the end',
   },
   {
     name: 'made-up-batches-fetched-without-limit',
     patch: {
-      file: 'replica/peers/missing-batches.ts',
+      file: 'node/replica/peers/missing-batches.ts',
       from: 'unconfirmedMax = 64',
       to: 'unconfirmedMax = Infinity',
     },
@@ -68,13 +68,13 @@ export default [
   },
   {
     name: 'silent-validator-blocks-signing',
-    patch: { file: 'replica/signing/recovery-decision.ts', from: 'if (hasCaughtUp && ', to: 'if (false && ' },
+    patch: { file: 'node/replica/signing/recovery-decision.ts', from: 'if (hasCaughtUp && ', to: 'if (false && ' },
     killedBy: 'a connected validator that never answers holds another back only until',
   },
   {
     name: 'new-blocks-prolong-the-startup-check',
     patch: {
-      file: 'replica/signing/signing-recovery.ts',
+      file: 'node/replica/signing/signing-recovery.ts',
       from: 'clock.nowMs() - time > atMs - this.#sinceMs',
       to: 'true',
     },
@@ -83,7 +83,7 @@ export default [
   {
     name: 'startup-check-ends-while-catching-up',
     patch: {
-      file: 'replica/signing/signing-recovery.ts',
+      file: 'node/replica/signing/signing-recovery.ts',
       from: 'clock.nowMs() - time > atMs - this.#sinceMs',
       to: 'false',
     },
@@ -91,13 +91,13 @@ export default [
   },
   {
     name: 'nothing-handed-over',
-    patch: { file: 'replica/peers/handover.ts', from: 'if (!this.#isHeightSlow()) this.#round()', to: '' },
+    patch: { file: 'node/replica/peers/handover.ts', from: 'if (!this.#isHeightSlow()) this.#round()', to: '' },
     killedBy: 'handover carries a message that no validator has heard of',
   },
   {
     name: 'offers-pile-up',
     patch: {
-      file: 'replica/peers/offer-queues.ts',
+      file: 'node/replica/peers/offer-queues.ts',
       from: 'this.#open.set(peer, new Set(batches.map(({ id }) => id)))',
       to: '',
     },
@@ -106,7 +106,7 @@ export default [
   {
     name: 'offers-skip-a-busy-peer',
     patch: {
-      file: 'replica/peers/offer-queues.ts',
+      file: 'node/replica/peers/offer-queues.ts',
       from: 'this.#open.get(peer)?.has(id) !== true',
       to: '!this.#open.has(peer)',
     },

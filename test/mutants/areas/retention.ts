@@ -5,7 +5,7 @@ export default [
   {
     name: 'first-period-trusts-block-times',
     patch: {
-      file: 'replica/history/block-ages.ts',
+      file: 'node/replica/history/block-ages.ts',
       from: 'due === undefined ? 0',
       to: 'due === undefined ? Infinity',
     },
@@ -14,7 +14,7 @@ export default [
   {
     name: 'retention-ignores-clock',
     patch: {
-      file: 'replica/history/retention.ts',
+      file: 'node/replica/history/retention.ts',
       from: 'Math.min(tipTime, clock.nowMs())',
       to: 'tipTime',
     },
@@ -22,13 +22,13 @@ export default [
   },
   {
     name: 'retention-follows-clock-jump',
-    patch: { file: 'replica/history/retention.ts', from: 'this.#ages.cutoff', to: 'Infinity' },
+    patch: { file: 'node/replica/history/retention.ts', from: 'this.#ages.cutoff', to: 'Infinity' },
     killedBy: 'deletes nothing early if the clock jumps',
   },
   {
     name: 'running-time-starts-over',
     patch: {
-      file: 'replica/history/block-ages.ts',
+      file: 'node/replica/history/block-ages.ts',
       from: 'await options.ageRecord?.read()',
       to: 'undefined',
     },
@@ -36,13 +36,13 @@ export default [
   },
   {
     name: 'retained-blocks-skipped-beside-archive',
-    patch: { file: 'replica/history/last-resort.ts', from: '!isServed && ', to: '' },
+    patch: { file: 'node/replica/history/last-resort.ts', from: '!isServed && ', to: '' },
     killedBy: 'never starts while one peer serves the next block',
   },
   {
     name: 'partial-block-puts-off-state-sync',
     patch: {
-      file: 'replica/history/last-resort.ts',
+      file: 'node/replica/history/last-resort.ts',
       from: 'if (final !== undefined) requireWhole(final)',
       to: '',
     },
@@ -50,22 +50,22 @@ export default [
   },
   {
     name: 'repairing-node-counts-as-new',
-    patch: { file: 'replica/history/last-resort.ts', from: '=== 0 && !isRepairing', to: '=== 0' },
+    patch: { file: 'node/replica/history/last-resort.ts', from: '=== 0 && !isRepairing', to: '=== 0' },
     killedBy: 'starts at once only if the node is new',
   },
   {
     name: 'state-sync-not-called-off',
-    patch: { file: 'replica/sync/era-join.ts', from: '!(await confirm())', to: 'false' },
+    patch: { file: 'node/replica/sync/era-join.ts', from: '!(await confirm())', to: 'false' },
     killedBy: 'a state sync that is called off leaves no database',
   },
   {
     name: 'pruning-compacts-all-ids',
-    patch: { file: 'storage/pruning.ts', from: 'parts < prefixes &&', to: 'false &&' },
+    patch: { file: 'state/storage/pruning.ts', from: 'parts < prefixes &&', to: 'false &&' },
     killedBy: 'pruning compacts in proportion to what it deletes',
   },
   {
     name: 'disk-alarm-trusts-a-short-forecast',
-    patch: { file: 'node/health/alarms.ts', from: '< horizonDays', to: '< daysLeftMin' },
+    patch: { file: 'node/process/health/alarms.ts', from: '< horizonDays', to: '< daysLeftMin' },
     killedBy: 'a burst of writes after a start raises no disk alarm',
   },
 ] satisfies Mutant[]

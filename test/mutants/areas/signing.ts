@@ -1,12 +1,12 @@
 // Double-sign protection, and recovery after a validator lost data (protocol D1 to D14).
 import type { Mutant } from '../index.ts'
 
-const record = 'storage/signing/signing-record.ts'
-const gapEnd = 'replica/signing/recovery-decision.ts'
+const record = 'state/storage/signing/signing-record.ts'
+const gapEnd = 'node/replica/signing/recovery-decision.ts'
 
 /** Keeps signing when a signature of its own key arrives that its record lacks. That guard would mask the mutants that use this. */
 const heedless = {
-  file: 'replica/signing/signing.ts',
+  file: 'node/replica/signing/signing.ts',
   from: '  #halt({ kind, bytes }: SignedPayload): void {\n',
   to: '  #halt({ kind, bytes }: SignedPayload): void {\n    if (kind !== undefined) return\n',
 }
@@ -24,17 +24,17 @@ export default [
   },
   {
     name: 'next-commitment-replaces-this-one',
-    patch: { file: 'consensus/collecting.ts', from: 'commitment.height > height &&', to: 'false &&' },
+    patch: { file: 'core/consensus/collecting.ts', from: 'commitment.height > height &&', to: 'false &&' },
     killedBy: 'a validator that resumes one block earlier than it had planned',
   },
   {
     name: 'followers-prove-no-height',
-    patch: { file: 'replica/parts.ts', from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)', to: '' },
+    patch: { file: 'node/replica/parts.ts', from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)', to: '' },
     killedBy: 'an archive validator signs nothing while its follower has pruned the blocks since the',
   },
   {
     name: 'claim-counts-without-quorum',
-    patch: { file: 'replica/peers/height-proofs.ts', from: 'if (!verified.ok)', to: 'if (false)' },
+    patch: { file: 'node/replica/peers/height-proofs.ts', from: 'if (!verified.ok)', to: 'if (false)' },
     killedBy: 'a finalization that lacks a quorum, or is of another block, proves nothing',
   },
   {
@@ -66,7 +66,7 @@ export default [
   {
     name: 'write-overlaps-deletion',
     patch: {
-      file: 'replica/blocks/held-batches.ts',
+      file: 'node/replica/blocks/held-batches.ts',
       from: 'if (this.#writing === undefined) return',
       to: 'return',
     },
@@ -74,13 +74,13 @@ export default [
   },
   {
     name: 'saved-block-loses-its-batches',
-    patch: { file: 'replica/restart.ts', from: '[...commitments, ...ofBlocks]', to: 'commitments' },
+    patch: { file: 'node/replica/restart.ts', from: '[...commitments, ...ofBlocks]', to: 'commitments' },
     killedBy: 'a restart keeps the batches of a saved block',
   },
   {
     name: 'proposal-lost-after-notarize',
     patch: {
-      file: 'replica/voting/outputs.ts',
+      file: 'node/replica/voting/outputs.ts',
       from: "    this.#frames.push({ kind: 'block', block })\n",
       to: '',
     },
@@ -89,7 +89,7 @@ export default [
   {
     name: 'view-certificate-not-persisted',
     patch: {
-      file: 'replica/voting/outputs.ts',
+      file: 'node/replica/voting/outputs.ts',
       from: "this.#frames.push({ kind: 'certificate', certificate: output.certificate })",
       to: '',
     },
@@ -113,12 +113,12 @@ export default [
     name: 'signing-number-shared-the-next-write',
     patch: [
       {
-        file: 'storage/chain-store.ts',
+        file: 'state/storage/chain-store.ts',
         from: 'this.store.write([put], { sync })',
         to: 'Promise.resolve()',
       },
       {
-        file: 'storage/chain-store.ts',
+        file: 'state/storage/chain-store.ts',
         from: '    operations.push(...frames)\n',
         to: '    operations.push(...frames)\n    if (operations.length > 0) operations.push(putChecksummed(metaKeys.signingNumber, encodeNumber(this.#signingNumber)))\n',
       },
@@ -134,12 +134,12 @@ export default [
     name: 'commitment-made-ahead-forgotten',
     patch: [
       {
-        file: 'replica/restart.ts',
+        file: 'node/replica/restart.ts',
         from: '[...ofHeight(own.commitments), ...ahead].map(trusted)',
         to: 'ofHeight(own.commitments).map(trusted)',
       },
       {
-        file: 'replica/restart.ts',
+        file: 'node/replica/restart.ts',
         from: '    commitments: commitments.map(trusted),\n',
         to: '    commitments: [],\n',
       },
@@ -149,7 +149,7 @@ export default [
   {
     name: 'recorded-not-sent-again',
     patch: {
-      file: 'replica/restart.ts',
+      file: 'node/replica/restart.ts',
       from: 'if (earlier.length === 0) return undefined',
       to: 'if (earlier.length >= 0) return undefined',
     },
@@ -158,7 +158,7 @@ export default [
   {
     name: 'awaited-blocks-not-made',
     patch: {
-      file: 'replica/signing/awaited-blocks.ts',
+      file: 'node/replica/signing/awaited-blocks.ts',
       from: 'if (made.size >= blocksMax',
       to: 'if (made.size >= 0',
     },
@@ -181,7 +181,7 @@ export default [
   {
     name: 'one-height-kept',
     patch: {
-      file: 'storage/signing/double-sign-protection.ts',
+      file: 'state/storage/signing/double-sign-protection.ts',
       from: 'const heightsKept = 3',
       to: 'const heightsKept = 1',
     },
@@ -190,7 +190,7 @@ export default [
   {
     name: 'lost-commitment-kept',
     patch: {
-      file: 'replica/voting/lost-commitments.ts',
+      file: 'node/replica/voting/lost-commitments.ts',
       from: 'const quietMs = 60_000',
       to: 'const quietMs = Number.POSITIVE_INFINITY',
     },
@@ -199,7 +199,7 @@ export default [
   {
     name: 'nobody-asked-first',
     patch: {
-      file: 'replica/signing/signing-gate.ts',
+      file: 'node/replica/signing/signing-gate.ts',
       from: "options.genesis.faultModel === 'synchronous'",
       to: 'true',
     },
@@ -225,7 +225,7 @@ export default [
   {
     name: 'witness-reads-one-set',
     patch: {
-      file: 'replica/signing/signing-gate.ts',
+      file: 'node/replica/signing/signing-gate.ts',
       from: 'nextRulesOf(genesis, state).every(',
       to: 'nextRulesOf(genesis, state).slice(0, 1).every(',
     },
@@ -262,7 +262,7 @@ export default [
   {
     name: 'batch-lost-after-commitment',
     patch: {
-      file: 'replica/voting/pool-commitments.ts',
+      file: 'node/replica/voting/pool-commitments.ts',
       from: 'batches.keep(batch, height)',
       to: 'void batch',
     },
@@ -272,12 +272,12 @@ export default [
     name: 'discard-drops-signature-under-way',
     patch: [
       {
-        file: 'storage/signing/signing-record.ts',
+        file: 'state/storage/signing/signing-record.ts',
         from: '  discardCommitment(signature: Uint8Array): Promise<void> {\n',
         to: '  discardCommitment(signature: Uint8Array): Promise<void> {\n    const state = this.#content.state.clone()\n',
       },
       {
-        file: 'storage/signing/signing-record.ts',
+        file: 'state/storage/signing/signing-record.ts',
         from: '      const state = this.#content.state.clone()\n      state.discardCommitment',
         to: '      state.discardCommitment',
       },
@@ -287,7 +287,7 @@ export default [
   {
     name: 'signer-asked-below-proven-height',
     patch: {
-      file: 'replica/signing/shared-signing.ts',
+      file: 'node/replica/signing/shared-signing.ts',
       from: 'heightOfUnsigned(item) >= sets.provenFrom',
       to: 'heightOfUnsigned(item) + 1 >= sets.provenFrom',
     },
@@ -296,7 +296,7 @@ export default [
   {
     name: 'report-dated-on-arrival',
     patch: {
-      file: 'replica/signing/signing-recovery.ts',
+      file: 'node/replica/signing/signing-recovery.ts',
       from: '{ askedMs, final, isComplete',
       to: '{ askedMs: clock.elapsedMs(), final, isComplete',
     },
@@ -305,7 +305,7 @@ export default [
   {
     name: 'restart-keeps-batches-of-one-block',
     patch: {
-      file: 'replica/restart.ts',
+      file: 'node/replica/restart.ts',
       from: "frames.flatMap((frame) => (frame.kind === 'block' ? frame.block.commitments : []))",
       to: "frames.find((frame) => frame.kind === 'block')?.block.commitments ?? []",
     },
@@ -314,7 +314,7 @@ export default [
   {
     name: 'signer-key-of-another-type-accepted',
     patch: {
-      file: 'signer/tls.ts',
+      file: 'node/signer/tls.ts',
       from: 'if (found !== signerKey)',
       to: 'if (found !== undefined && found !== signerKey)',
     },
@@ -322,7 +322,7 @@ export default [
   },
   {
     name: 'sets-read-with-their-checksums',
-    patch: { file: 'storage/set-records.ts', from: 'checked(store).iterate', to: 'store.iterate' },
+    patch: { file: 'state/storage/set-records.ts', from: 'checked(store).iterate', to: 'store.iterate' },
     killedBy: 'a command that opens the bare database',
   },
 ] satisfies Mutant[]

@@ -4,13 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'checkpoint-before-its-pages',
-    patch: { file: 'storage/chain-store.ts', from: 'await this.store.pages.sync()\n', to: '' },
+    patch: { file: 'state/storage/chain-store.ts', from: 'await this.store.pages.sync()\n', to: '' },
     killedBy: 'writes a checkpoint only after its pages are durable',
   },
   {
     name: 'signature-synced-twice',
     patch: {
-      file: 'storage/signing/signing-record.ts',
+      file: 'state/storage/signing/signing-record.ts',
       from: 'this.#options.file.append(lines)',
       to: 'this.#options.file.append(lines).then(() => this.#options.file.append(new Uint8Array()))',
     },
@@ -19,7 +19,7 @@ export default [
   {
     name: 'cleaned-page-lost',
     patch: {
-      file: 'trie/stored-trie.ts',
+      file: 'core/trie/stored-trie.ts',
       from: 'if (!this.#dead.has(id)) this.#reclaim(id, bytes)\n',
       to: '',
     },
@@ -28,7 +28,7 @@ export default [
   {
     name: 'skipped-list-unchecked',
     patch: {
-      file: 'storage/checked-store.ts',
+      file: 'state/storage/checked-store.ts',
       from: 'if (fault !== undefined) throw',
       to: 'if (fault !== undefined && key[0] !== kinds.skipped) throw',
     },
@@ -36,18 +36,18 @@ export default [
   },
   {
     name: 'reference-before-its-value',
-    patch: { file: 'storage/level.ts', from: 'await Promise.all([earlier, appended])', to: 'await earlier' },
+    patch: { file: 'state/storage/level.ts', from: 'await Promise.all([earlier, appended])', to: 'await earlier' },
     killedBy: 'are synced before the database is given a reference to them',
   },
   {
     name: 'value-file-unsynced',
-    patch: { file: 'storage/values/value-files.ts', from: 'await file.handle.datasync()\n', to: '' },
+    patch: { file: 'state/storage/values/value-files.ts', from: 'await file.handle.datasync()\n', to: '' },
     killedBy: 'survive a loss of power at every step',
   },
   {
     name: 'value-file-deleted-in-use',
     patch: {
-      file: 'storage/values/value-files.ts',
+      file: 'state/storage/values/value-files.ts',
       from: '|| decodeReference(key, stored)?.file === file',
       to: '',
     },
@@ -56,7 +56,7 @@ export default [
   {
     name: 'index-reads-one-page',
     patch: {
-      file: 'storage/message-index/run.ts',
+      file: 'state/storage/message-index/run.ts',
       from: 'page < pageCount &&',
       to: 'page < Math.min(pageCount, low + 1) &&',
     },
@@ -65,7 +65,7 @@ export default [
   {
     name: 'index-changes-overlap',
     patch: {
-      file: 'storage/message-index/message-index.ts',
+      file: 'state/storage/message-index/message-index.ts',
       from: 'while (this.#changing !== undefined) await this.#changing\n',
       to: '',
     },
@@ -74,7 +74,7 @@ export default [
   {
     name: 'pool-lost-in-repair',
     patch: {
-      file: 'storage/old-database.ts',
+      file: 'state/storage/old-database.ts',
       from: 'if (pooled !== undefined) batches.push(pooled)',
       to: 'if (pooled === null) batches.push(pooled)',
     },
@@ -83,7 +83,7 @@ export default [
   {
     name: 'old-database-ends-joining',
     patch: {
-      file: 'replica/sync/disk-source.ts',
+      file: 'node/replica/sync/disk-source.ts',
       from: 'if (others === undefined || !(error instanceof StorageError)) throw error',
       to: 'throw error',
     },
@@ -92,7 +92,7 @@ export default [
   {
     name: 'sync-not-verifying',
     patch: {
-      file: 'replica/sync/open-sync.ts',
+      file: 'node/replica/sync/open-sync.ts',
       from: 'const verified = verifier.verifyFinalBlock(received, undefined, isSelf)\n',
       to: 'const verified = { ok: verifier !== undefined, detail: "" }\n',
     },
@@ -101,7 +101,7 @@ export default [
   {
     name: 'sync-believed-claims',
     patch: {
-      file: 'sync/block-sync.ts',
+      file: 'core/sync/block-sync.ts',
       from: 'finalHeight >= range.next &&',
       to: 'finalHeight >= range.end - 1 &&',
     },
@@ -110,7 +110,7 @@ export default [
   {
     name: 'sync-took-batches-in-any-order',
     patch: {
-      file: 'replica/blocks/block-work.ts',
+      file: 'node/replica/blocks/block-work.ts',
       from: 'batchIds.length !== final.batches.length || batchIds.some((id, at) => id !== final.batches[at]?.id)',
       to: 'batchIds.length !== final.batches.length',
     },
@@ -119,7 +119,7 @@ export default [
   {
     name: 'namespace-index-behind-claimed-the-end',
     patch: {
-      file: 'node/api/namespace-view.ts',
+      file: 'node/process/api/namespace-view.ts',
       from: 'following === undefined && isComplete',
       to: 'following === undefined',
     },
@@ -128,7 +128,7 @@ export default [
   {
     name: 'namespace-count-included-pruned-messages',
     patch: {
-      file: 'storage/namespaces/queries.ts',
+      file: 'state/storage/namespaces/queries.ts',
       from: 'head.firstHeight >= view.firstHeight',
       to: 'true',
     },
@@ -136,13 +136,13 @@ export default [
   },
   {
     name: 'missing-key-trusted',
-    patch: { file: 'storage/checked-store.ts', from: '|| !this.isExpected(key) ||', to: '|| true ||' },
+    patch: { file: 'state/storage/checked-store.ts', from: '|| !this.isExpected(key) ||', to: '|| true ||' },
     killedBy: 'a missing record of the kind',
   },
   {
     name: 'missing-skipped-list-trusted',
     patch: {
-      file: 'storage/chain-reader.ts',
+      file: 'state/storage/chain-reader.ts',
       from: 'count !== messageCount',
       to: 'count < 0',
     },
@@ -151,7 +151,7 @@ export default [
   {
     name: 'copy-not-compared',
     patch: {
-      file: 'storage/leveldb/copies.ts',
+      file: 'state/storage/leveldb/copies.ts',
       from: 'return this.#isComplete && hasCopy(key)',
       to: 'return false',
     },
@@ -160,7 +160,7 @@ export default [
   {
     name: 'outdated-copies-trusted',
     patch: {
-      file: 'storage/leveldb/copies.ts',
+      file: 'state/storage/leveldb/copies.ts',
       from: '![metaKeys.tip, metaKeys.signingNumber].some(isAhead)',
       to: 'true',
     },
@@ -168,18 +168,18 @@ export default [
   },
   {
     name: 'bloom-filter-unverified',
-    patch: { file: 'storage/leveldb/table.ts', from: '!isSound(layout.filter)', to: 'false' },
+    patch: { file: 'state/storage/leveldb/table.ts', from: '!isSound(layout.filter)', to: 'false' },
     killedBy: 'hide no key behind a wiped Bloom filter',
   },
   {
     name: 'pool-file-kept',
-    patch: { file: 'storage/values/value-files.ts', from: 'file.isClosed = true\n', to: '' },
+    patch: { file: 'state/storage/values/value-files.ts', from: 'file.isClosed = true\n', to: '' },
     killedBy: 'leave no file of the pool behind',
   },
   {
     name: 'index-tie-restored-twice',
     patch: {
-      file: 'storage/message-index/repair.ts',
+      file: 'state/storage/message-index/repair.ts',
       from: 'prefix === gap.low || prefix === gap.high',
       to: 'false',
     },
@@ -188,7 +188,7 @@ export default [
   {
     name: 'trie-rewritten-within-a-block',
     patch: {
-      file: 'node/history/trie-repair.ts',
+      file: 'node/process/history/trie-repair.ts',
       from: 'while (!this.#isSaved && !this.#isClosed) await pause(1)\n',
       to: '',
     },
@@ -197,7 +197,7 @@ export default [
   {
     name: 'ready-without-own-blocks',
     patch: {
-      file: 'node/health/lost-blocks.ts',
+      file: 'node/process/health/lost-blocks.ts',
       from: 'Math.max(sources.old?.tip.height ?? 0, ...voted)',
       to: 'Math.max(0, ...voted)',
     },
@@ -206,7 +206,7 @@ export default [
   {
     name: 'pruning-stopped-by-damage',
     patch: {
-      file: 'storage/pruning.ts',
+      file: 'state/storage/pruning.ts',
       from: 'unlessDamaged(() => store.valueOf(key, stored))',
       to: 'store.valueOf(key, stored)',
     },
@@ -215,7 +215,7 @@ export default [
   {
     name: 'merge-outlives-a-repair',
     patch: {
-      file: 'storage/message-index/message-index.ts',
+      file: 'state/storage/message-index/message-index.ts',
       from: 'this.#merge?.inputs.includes(segment)',
       to: 'false',
     },
@@ -224,7 +224,7 @@ export default [
   {
     name: 'lookup-outlives-a-repair',
     patch: {
-      file: 'storage/message-index/message-index.ts',
+      file: 'state/storage/message-index/message-index.ts',
       from: 'this.#rewritten.set(run, rewriting)\n',
       to: '',
     },
@@ -232,12 +232,12 @@ export default [
   },
   {
     name: 'lost-ids-taken-for-pruned',
-    patch: { file: 'storage/chain-repair.ts', from: 'isKept || height', to: 'height' },
+    patch: { file: 'state/storage/chain-repair.ts', from: 'isKept || height', to: 'height' },
     killedBy: 'ids that are lost rather than pruned',
   },
   {
     name: 'outdated-copy-of-a-large-value',
-    patch: { file: 'storage/leveldb/copies.ts', from: '[checksumOf, hashedChecksum]', to: '[checksumOf]' },
+    patch: { file: 'state/storage/leveldb/copies.ts', from: '[checksumOf, hashedChecksum]', to: '[checksumOf]' },
     killedBy: 'does not stand in for an intact value',
   },
 ] satisfies Mutant[]

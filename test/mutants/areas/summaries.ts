@@ -1,8 +1,8 @@
 // Namespace summaries (protocol 3.11).
 import type { Mutant } from '../index.ts'
 
-const summaries = 'chain/summaries.ts'
-const stored = 'replica/blocks/stored-summaries.ts'
+const summaries = 'core/chain/summaries.ts'
+const stored = 'node/replica/blocks/stored-summaries.ts'
 const inNode = 'NS1 to NS6: summaries across the switch'
 
 export default [

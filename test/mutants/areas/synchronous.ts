@@ -1,9 +1,9 @@
 // Rules of the synchronous fault model (protocol §8): each mutant removes or weakens one.
 import type { Mutant } from '../index.ts'
 
-const rules = 'consensus/synchronous/rules.ts'
-const waits = 'consensus/synchronous/waits.ts'
-const certificates = 'consensus/synchronous/certificates.ts'
+const rules = 'core/consensus/synchronous/rules.ts'
+const waits = 'core/consensus/synchronous/waits.ts'
+const certificates = 'core/consensus/synchronous/certificates.ts'
 
 /** Lets a validator finalize several blocks of a height. Otherwise that rule would mask the mutant in a search. */
 const severalBlocks = {
@@ -115,7 +115,7 @@ export default [
     name: 'strong-is-a-quorum',
     patch: [
       {
-        file: 'quorum/quorum.ts',
+        file: 'core/quorum/quorum.ts',
         from: 'strong !== undefined && power >= strong',
         to: 'strong !== undefined && power > 0',
       },
@@ -127,7 +127,7 @@ export default [
     name: 'strong-off-by-one',
     patch: [
       {
-        file: 'quorum/quorum.ts',
+        file: 'core/quorum/quorum.ts',
         from: 'strong !== undefined && power >= strong',
         to: 'strong !== undefined && power >= strong - 1',
       },
@@ -144,7 +144,7 @@ export default [
     name: 'proposals-not-passed-on',
     patch: [
       {
-        file: 'consensus/synchronous/forwarding.ts',
+        file: 'core/consensus/synchronous/forwarding.ts',
         from: 'if (arrivedMs === nowMs) outputs.push(passedOn(proposal))',
         to: 'if (arrivedMs > nowMs) outputs.push(passedOn(proposal))',
       },
@@ -225,7 +225,7 @@ export default [
   {
     name: 'commitments-on-votes-not-made',
     patch: {
-      file: 'consensus/collecting.ts',
+      file: 'core/consensus/collecting.ts',
       from: 'exceedsByzantine(thresholds, powerOf(powers, heardFrom))',
       to: 'exceedsByzantine(thresholds, powerOf(powers, (arguments[0] as CoreState).commitments.keys()))',
     },
@@ -258,7 +258,7 @@ export default [
     name: 'pauses-unnoticed',
     patch: [
       {
-        file: 'consensus/synchronous/step.ts',
+        file: 'core/consensus/synchronous/step.ts',
         from: "    case 'away':\n      goOffline(synchrony)",
         to: "    case 'away':\n      delete synchrony.wakeMs",
       },
@@ -287,7 +287,7 @@ export default [
     name: 'early-frames-dropped',
     patch: [
       {
-        file: 'consensus/synchronous/later-heights.ts',
+        file: 'core/consensus/synchronous/later-heights.ts',
         from: '  const ahead = height - state.context.height\n',
         to: '  const ahead = height - state.context.height\n  if (ahead > 0 && input.kind !== "pool-commitment") return\n',
       },
@@ -317,7 +317,7 @@ export default [
     },
     killedBy: 'counts from the arrival of a certificate',
   },
-  ...[certificates, 'consensus/synchronous/forwarding.ts'].map((file) => ({
+  ...[certificates, 'core/consensus/synchronous/forwarding.ts'].map((file) => ({
     name: `first-${file === certificates ? 'certificate' : 'proposal'}-processed`,
     patch: {
       file,
@@ -328,7 +328,7 @@ export default [
   })),
   {
     name: 'restarted-height-not-away',
-    patch: { file: 'consensus/synchronous/step.ts', from: 'if (isRestart || ', to: 'if (' },
+    patch: { file: 'core/consensus/synchronous/step.ts', from: 'if (isRestart || ', to: 'if (' },
     killedBy: 'a validator that starts its height over is away',
   },
 ] satisfies Mutant[]

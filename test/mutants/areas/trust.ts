@@ -1,9 +1,9 @@
 // The rule of trust. The adversary with the keys of former validators finds most of these by itself.
 import type { Mutant } from '../index.ts'
 
-const anchor = 'replica/sync/anchor.ts'
-const trust = 'replica/trust/chain-trust.ts'
-const olderLinks = 'replica/trust/older-links.ts'
+const anchor = 'node/replica/sync/anchor.ts'
+const trust = 'node/replica/trust/chain-trust.ts'
+const olderLinks = 'node/replica/trust/older-links.ts'
 const knownSets = 'client/verifying/known-sets.ts'
 const nodes = 'former validators fool no node whose anchor is after their time'
 const clients = 'a light client follows no forged history'
@@ -16,7 +16,7 @@ const parentIgnored = {
 export default [
   {
     name: 'state-sync-forgets-own-chain',
-    patch: { file: 'replica/history/state-sync.ts', from: 'own: replica.ownChain,', to: '' },
+    patch: { file: 'node/replica/history/state-sync.ts', from: 'own: replica.ownChain,', to: '' },
     killedBy: 'a node joins no history whose validators contradict its own blocks',
   },
   {
@@ -53,7 +53,7 @@ export default [
   },
   {
     name: 'untied-block-attested',
-    patch: { file: 'replica/attesting/signatures.ts', from: ' || !anchor.isTied', to: '' },
+    patch: { file: 'node/replica/attesting/signatures.ts', from: ' || !anchor.isTied', to: '' },
     killedBy: nodes,
   },
   {
@@ -68,13 +68,13 @@ export default [
   },
   {
     name: 'repair-takes-another-block',
-    patch: { file: 'replica/sync/block-repair.ts', from: '.block.id !== id)', to: '.block.id === 0)' },
+    patch: { file: 'node/replica/sync/block-repair.ts', from: '.block.id !== id)', to: '.block.id === 0)' },
     killedBy: nodes,
   },
   {
     name: 'rebuild-forgets-own-chain',
     patch: {
-      file: 'replica/sync/own-chain.ts',
+      file: 'node/replica/sync/own-chain.ts',
       from: 'return damaged !== undefined &&',
       to: 'return false &&',
     },
@@ -87,7 +87,7 @@ export default [
   },
   {
     name: 'check-ignores-checkpoint',
-    patch: { file: 'check/check.ts', from: 'if (check.checkpoint !== undefined)', to: 'if (false)' },
+    patch: { file: 'node/check/check.ts', from: 'if (check.checkpoint !== undefined)', to: 'if (false)' },
     killedBy: 'compares the chain with the checkpoint, and says when',
   },
   {
@@ -115,7 +115,7 @@ export default [
   {
     name: 'forged-link-blames-honest-peer',
     patch: {
-      file: 'replica/trust/links.ts',
+      file: 'node/replica/trust/links.ts',
       from: '!isHandover) return unrelated',
       to: "!isHandover) return invalid('other')",
     },
@@ -139,7 +139,7 @@ export default [
   {
     name: 'older-link-dates-a-set',
     patch: {
-      file: 'storage/set-records.ts',
+      file: 'state/storage/set-records.ts',
       from: 'if (areOwn(store, sets, firstHeight)) return',
       to: 'if (true) return',
     },
@@ -147,12 +147,12 @@ export default [
   },
   {
     name: 'complaint-for-untied-set',
-    patch: { file: 'node/opener.ts', from: 'this.#tiedNumbers.has(setNumber)', to: 'true' },
+    patch: { file: 'node/process/opener.ts', from: 'this.#tiedNumbers.has(setNumber)', to: 'true' },
     killedBy: 'for a set that only older links name',
   },
   {
     name: 'bug-passes-for-failed-request',
-    patch: { file: 'replica/failed-requests.ts', from: 'fields.error instanceof RequestFailed', to: 'true' },
+    patch: { file: 'node/replica/failed-requests.ts', from: 'fields.error instanceof RequestFailed', to: 'true' },
     killedBy: "only a failed request counts as a peer's failure",
   },
 ] satisfies Mutant[]

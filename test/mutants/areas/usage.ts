@@ -4,18 +4,18 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'usage-counted-the-block-at-until',
-    patch: { file: 'node/api/namespace-view.ts', from: 'last: end - 1', to: 'last: end' },
+    patch: { file: 'node/process/api/namespace-view.ts', from: 'last: end - 1', to: 'last: end' },
     killedBy: 'a period includes its start and excludes its end',
   },
   {
     name: 'usage-hid-pruning',
-    patch: { file: 'node/api/namespace-view.ts', from: 'first < view.firstHeight', to: 'false' },
+    patch: { file: 'node/process/api/namespace-view.ts', from: 'first < view.firstHeight', to: 'false' },
     killedBy: 'usage says if the end of the period is not reached',
   },
   {
     name: 'usage-from-a-lagging-index',
     patch: {
-      file: 'node/api/namespace-view.ts',
+      file: 'node/process/api/namespace-view.ts',
       from: 'view.height < Math.min(tip, last + 1)',
       to: 'false',
     },
@@ -24,7 +24,7 @@ export default [
   {
     name: 'usage-forgot-earlier-segments',
     patch: {
-      file: 'storage/namespaces/totals.ts',
+      file: 'state/storage/namespaces/totals.ts',
       from: 'before = sumOf(tallies, head.before)',
       to: 'before = sumOf(tallies)',
     },
@@ -32,12 +32,12 @@ export default [
   },
   {
     name: 'usage-of-other-accounts',
-    patch: { file: 'api/access.ts', from: ', ...(patternsOf(request) ?? []).map(needOfPattern)]', to: ']' },
+    patch: { file: 'node/api/access.ts', from: ', ...(patternsOf(request) ?? []).map(needOfPattern)]', to: ']' },
     killedBy: "a customer's usage covers its own namespaces",
   },
   {
     name: 'pattern-read-as-an-empty-namespace',
-    patch: { file: 'api/wildcards.ts', from: 'names.length === 0', to: 'true' },
+    patch: { file: 'node/api/wildcards.ts', from: 'names.length === 0', to: 'true' },
     killedBy: 'a pattern in place of a name is refused',
   },
   {

@@ -1,15 +1,15 @@
 // Changes of the validator set.
 import type { Mutant } from '../index.ts'
 
-const sets = 'replica/validator-sets.ts'
-const setChange = 'sequencing/set-change.ts'
+const sets = 'node/replica/validator-sets.ts'
+const setChange = 'core/sequencing/set-change.ts'
 
 export default [
   {
     name: 'set-a-height-early',
     patch: [
       {
-        file: 'chain/state.ts',
+        file: 'core/chain/state.ts',
         from: 'const sets = { set: state.nextSet, nextSet: step.nextSet }',
         to: 'const sets = { set: step.nextSet, nextSet: step.nextSet }',
       },
@@ -48,14 +48,14 @@ export default [
     name: 'request-taken-again',
     patch: [
       { file: setChange, from: 'if (number !== set.number + 1)', to: 'if (number > set.number + 1)' },
-      { file: 'replica/blocks/useless-messages.ts', from: 'head.value.number > number', to: 'number >= 0' },
+      { file: 'node/replica/blocks/useless-messages.ts', from: 'head.value.number > number', to: 'number >= 0' },
     ],
     killedBy: '(a) has the number after that of the set',
   },
   {
     name: 'last-block-not-due',
     patch: {
-      file: 'replica/blocks/chain-head.ts',
+      file: 'node/replica/blocks/chain-head.ts',
       from: 'isBlockDue: set.number !== nextSet.number',
       to: 'isBlockDue: false',
     },
@@ -63,24 +63,24 @@ export default [
   },
   {
     name: 'outgoing-commits-on',
-    patch: { file: 'consensus/voting.ts', from: 'nextVoters.self !== undefined && ', to: '' },
+    patch: { file: 'core/consensus/voting.ts', from: 'nextVoters.self !== undefined && ', to: '' },
     killedBy: 'not by a validator without power at that height',
   },
   {
     name: 'set-of-a-notarized-block',
     patch: [
       {
-        file: 'replica/blocks/block-work.ts',
+        file: 'node/replica/blocks/block-work.ts',
         from: 'this.#options.head.append(final, executed)',
         to: 'this.#options.head.append(final, executed, this.#executed.values().next().value)',
       },
       {
-        file: 'replica/blocks/chain-head.ts',
+        file: 'node/replica/blocks/chain-head.ts',
         from: 'append(final: FinalBlock, executed: Executed)',
         to: 'append(final: FinalBlock, executed: Executed, first: Executed = executed)',
       },
       {
-        file: 'replica/blocks/chain-head.ts',
+        file: 'node/replica/blocks/chain-head.ts',
         from: 'messages: content.messages,\n      convicted:',
         to: 'messages: first.content.messages,\n      convicted:',
       },
@@ -91,12 +91,12 @@ export default [
     name: 'thresholds-of-genesis',
     patch: [
       {
-        file: 'codec/rules.ts',
+        file: 'core/codec/rules.ts',
         from: 'thresholdsOf(powers, faultModel)',
         to: 'thresholdsOf((first = arguments[0].number > 0 ? first : powers), faultModel)',
       },
       {
-        file: 'codec/rules.ts',
+        file: 'core/codec/rules.ts',
         from: 'export function rulesOfSet',
         to: 'let first\nexport function rulesOfSet',
       },
@@ -119,7 +119,7 @@ export default [
   },
   {
     name: 'outgoing-off-too-early',
-    patch: { file: 'replica/peers/leaving.ts', from: 'isNeeded = power < needed || ', to: 'isNeeded = ' },
+    patch: { file: 'node/replica/peers/leaving.ts', from: 'isNeeded = power < needed || ', to: 'isNeeded = ' },
     killedBy: 'an outgoing validator may stop once enough others',
   },
 ] satisfies Mutant[]

@@ -10,7 +10,7 @@ export default [
   {
     name: 'log-emptied-before-its-batch-is-saved',
     patch: {
-      file: 'replica/blocks/held-batches.ts',
+      file: 'node/replica/blocks/held-batches.ts',
       from: 'for (const number of numbers) this.#removedLogEntries.push(number)',
       to: 'void this.#options.store.saveStep({ removedLogEntries: numbers })',
     },
@@ -18,18 +18,18 @@ export default [
   },
   {
     name: 'answered-before-the-append',
-    patch: { file: 'replica/pool/submission.ts', from: 'await appended', to: '' },
+    patch: { file: 'node/replica/pool/submission.ts', from: 'await appended', to: '' },
     killedBy: 'after a power cut at any moment, every acknowledged message is restored',
   },
   {
     name: 'log-dropped-at-start',
-    patch: { file: 'replica/restart.ts', from: 'for (const { batch } of ofLog) batches.keep(batch)', to: '' },
+    patch: { file: 'node/replica/restart.ts', from: 'for (const { batch } of ofLog) batches.keep(batch)', to: '' },
     killedBy: 'a start replaces the log with one batch',
   },
   {
     name: 'batch-overtakes-log',
     patch: {
-      file: 'replica/pool/submission.ts',
+      file: 'node/replica/pool/submission.ts',
       from: 'this.#publishLog()\n      const added',
       to: 'const added',
     },
@@ -38,7 +38,7 @@ export default [
   {
     name: 'log-ignores-the-quota',
     patch: {
-      file: 'replica/pool/submission-log.ts',
+      file: 'node/replica/pool/submission-log.ts',
       from: 'return mempool.hasRoomForOwn(',
       to: 'return true || mempool.hasRoomForOwn(',
     },
@@ -47,7 +47,7 @@ export default [
   {
     name: 'logged-messages-free-their-room',
     patch: {
-      file: 'mempool/shares.ts',
+      file: 'core/mempool/shares.ts',
       from: "return admission.kind === 'admitted' ? admission : charge(",
       to: "if (admission.kind === 'admitted') this.release(admission.charge)\n    return charge(",
     },
@@ -56,7 +56,7 @@ export default [
   {
     name: 'log-passes-for-group',
     patch: {
-      file: 'replica/pool/submission.ts',
+      file: 'node/replica/pool/submission.ts',
       from: 'only batches.\n    this.#publishLog()',
       to: 'only batches.',
     },
@@ -65,7 +65,7 @@ export default [
   {
     name: 'log-kept-at-stop',
     patch: {
-      file: 'replica/pool/submission.ts',
+      file: 'node/replica/pool/submission.ts',
       from: 'onStopping(): void {\n    this.#publishLog()',
       to: 'onStopping(): void {',
     },

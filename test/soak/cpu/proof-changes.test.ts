@@ -2,8 +2,8 @@
 // certificate, message, path …), of the genesis, and of the caller's claim.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../../src/codec/index.ts'
-import { sha256, verifySignature } from '../../../src/crypto/native/index.ts'
+import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../../src/core/codec/index.ts'
+import { sha256, verifySignature } from '../../../src/core/crypto/native/index.ts'
 import {
   dataKey,
   genesisBlock,
@@ -19,8 +19,8 @@ import {
   verifyTrie,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
-import { type Conflict, makeEvidence } from '../../../src/sequencing/index.ts'
-import type { BatchId, BlockId, SignedKind, SignedPayload } from '../../../src/types/index.ts'
+import { type Conflict, makeEvidence } from '../../../src/core/sequencing/index.ts'
+import type { BatchId, BlockId, SignedKind, SignedPayload } from '../../../src/core/types/index.ts'
 import { bitFlips, forEachBitChange } from '../../support/bad-input/bit-changes.ts'
 import type { ChainBuilder } from '../../support/chain-builder.ts'
 import { evidenceJson } from '../../support/vectors/evidence-json.ts'

@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { Agent, request } from 'node:http'
 import { connect } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
-import { sha256 } from '../../../src/crypto/native/index.ts'
-import { topicOf } from '../../../src/network/frames/topics.ts'
-import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
-import { createNode } from '../../../src/network/transport/libp2p.ts'
-import { sendRecord } from '../../../src/network/transport/streams.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
+import { topicOf } from '../../../src/node/network/frames/topics.ts'
+import { gossipOptions } from '../../../src/node/network/gossip/gossip-options.ts'
+import { createNode } from '../../../src/node/network/transport/libp2p.ts'
+import { sendRecord } from '../../../src/node/network/transport/streams.ts'
 
 export interface Flood {
   /** Results so far by kind: replies by status, and cut connections. */

@@ -8,12 +8,12 @@ import {
   encodeProposalBody,
   encodeVoteBody,
   type Frame,
-} from '../../../src/codec/index.ts'
-import { createSigner, signingInput } from '../../../src/crypto/native/index.ts'
-import { readIdentity } from '../../../src/home/home.ts'
-import { Network } from '../../../src/network/index.ts'
-import { Signing } from '../../../src/replica/index.ts'
-import type { BlockId, SignedKind } from '../../../src/types/index.ts'
+} from '../../../src/core/codec/index.ts'
+import { createSigner, signingInput } from '../../../src/core/crypto/native/index.ts'
+import { readIdentity } from '../../../src/state/home/home.ts'
+import { Network } from '../../../src/node/network/index.ts'
+import { Signing } from '../../../src/node/replica/index.ts'
+import type { BlockId, SignedKind } from '../../../src/core/types/index.ts'
 import { Random } from '../random.ts'
 import { testSeed } from '../seed.ts'
 

@@ -1,6 +1,6 @@
 // A chain made in this process, copied into another store as a node of a chain with eras stores it: with the ids apart.
 import assert from 'node:assert/strict'
-import { ChainStore, type KeyValueStore } from '../../../src/storage/index.ts'
+import { ChainStore, type KeyValueStore } from '../../../src/state/storage/index.ts'
 import { aMessage, ChainBuilder } from '../chain-builder.ts'
 
 export const partMessages = 6

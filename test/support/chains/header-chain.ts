@@ -7,8 +7,8 @@ import {
   encodeMessage,
   genesisToJson,
   setOfGenesis,
-} from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
+} from '../../../src/core/codec/index.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
 import type { SetChainJson } from '../../../src/proofs/index.ts'
 import {
   finalHeaderJson,
@@ -16,7 +16,7 @@ import {
   makeHeaderChain,
   makeSetChain,
 } from '../../../src/proofs/make.ts'
-import { messageOfSetChange, nextSet, sequenceRoot } from '../../../src/sequencing/index.ts'
+import { messageOfSetChange, nextSet, sequenceRoot } from '../../../src/core/sequencing/index.ts'
 import type {
   BlockId,
   Finalization,
@@ -28,7 +28,7 @@ import type {
   SequencedMessage,
   ValidatorIndex,
   ValidatorSet,
-} from '../../../src/types/index.ts'
+} from '../../../src/core/types/index.ts'
 import { genesisOf, requestFrom, signedChange, signVote } from '../set-changes.ts'
 import { atOnce } from '../../../src/util/steps.ts'
 

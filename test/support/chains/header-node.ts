@@ -1,6 +1,6 @@
 // A node's API over a chain whose validators change (header-chain.ts). A request that it gets is in the next block.
-import { decodeSetChange } from '../../../src/codec/index.ts'
-import type { Message, MessageId } from '../../../src/types/index.ts'
+import { decodeSetChange } from '../../../src/core/codec/index.ts'
+import type { Message, MessageId } from '../../../src/core/types/index.ts'
 import { FakeNode } from '../api-node.ts'
 import type { HeaderChain } from './header-chain.ts'
 

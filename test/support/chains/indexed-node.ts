@@ -1,8 +1,8 @@
 // A fake node whose blocks and namespace index are real.
-import type { BlockView } from '../../../src/api/index.ts'
-import { namespacePorts, usagePorts } from '../../../src/node/api/namespace-view.ts'
-import { messagesOf, NamespaceIndex } from '../../../src/storage/index.ts'
-import type { Message } from '../../../src/types/index.ts'
+import type { BlockView } from '../../../src/node/api/index.ts'
+import { namespacePorts, usagePorts } from '../../../src/node/process/api/namespace-view.ts'
+import { messagesOf, NamespaceIndex } from '../../../src/state/storage/index.ts'
+import type { Message } from '../../../src/core/types/index.ts'
 import { FakeNode } from '../api-node.ts'
 import { aMessage, ChainBuilder } from '../chain-builder.ts'
 import { MemoryStore } from '../memory-store.ts'

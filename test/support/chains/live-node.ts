@@ -1,7 +1,7 @@
 // A node whose chain grows during a test, and that tells waiting requests of each block.
-import type { BlockView, FinalBlockEvent } from '../../../src/api/index.ts'
-import { messagesOf } from '../../../src/storage/index.ts'
-import type { Message } from '../../../src/types/index.ts'
+import type { BlockView, FinalBlockEvent } from '../../../src/node/api/index.ts'
+import { messagesOf } from '../../../src/state/storage/index.ts'
+import type { Message } from '../../../src/core/types/index.ts'
 import { ChainNode } from '../chain-node.ts'
 
 export class LiveNode extends ChainNode {

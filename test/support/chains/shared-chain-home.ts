@@ -1,9 +1,9 @@
 // The home of a sole validator of protocol 4, with a long chain that a node's code writes in this process. That is many
 // times faster than to let the node make the blocks.
-import { homePaths, makeHome } from '../../../src/home/home.ts'
-import { writeKeys } from '../../../src/home/keys.ts'
-import { LevelStore } from '../../../src/storage/index.ts'
-import { defaultCheckpointRule } from '../../../src/trie/index.ts'
+import { homePaths, makeHome } from '../../../src/state/home/home.ts'
+import { writeKeys } from '../../../src/state/home/keys.ts'
+import { LevelStore } from '../../../src/state/storage/index.ts'
+import { defaultCheckpointRule } from '../../../src/core/trie/index.ts'
 import { aMessage, ChainBuilder } from '../chain-builder.ts'
 import { freePorts } from '../free-ports.ts'
 import { MemoryStore } from '../memory-store.ts'

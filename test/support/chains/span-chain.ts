@@ -8,8 +8,8 @@ import {
   genesisToJson,
   makeSet,
   setOfGenesis,
-} from '../../../src/codec/index.ts'
-import type { BlockId, Hash, Header, ValidatorSet } from '../../../src/types/index.ts'
+} from '../../../src/core/codec/index.ts'
+import type { BlockId, Hash, Header, ValidatorSet } from '../../../src/core/types/index.ts'
 import { there } from '../proven-chain.ts'
 import { aValidator, genesisOf, signVote } from '../set-changes.ts'
 

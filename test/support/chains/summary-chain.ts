@@ -1,5 +1,5 @@
 // A chain that switches to protocol 4, with periods of many shapes.
-import type { FinalEvent } from '../../../src/replica/index.ts'
+import type { FinalEvent } from '../../../src/node/replica/index.ts'
 import { aMessage } from '../chain-builder.ts'
 import { MemoryStore } from '../memory-store.ts'
 import { powerChange } from '../power-change.ts'

@@ -1,7 +1,7 @@
 // What libp2p tells a real node of its peers, on which its readiness depends: a status when a connection opens, then
 // heartbeats, and whether a connection has fallen silent.
-import { heartbeatIntervalMs, type Network } from '../../../src/network/index.ts'
-import type { ChainReplica } from '../../../src/replica/index.ts'
+import { heartbeatIntervalMs, type Network } from '../../../src/node/network/index.ts'
+import type { ChainReplica } from '../../../src/node/replica/index.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { Chain } from './chain.ts'
 
@@ -11,7 +11,7 @@ type Peer = Pick<ReturnType<Network['peers']>[number], 'peer' | 'greeted' | 'isS
 
 /** A node takes up to this long to connect. */
 const tickMs = 500
-/** Three status intervals, as in network/transport/activity.ts. */
+/** Three status intervals, as in node/network/transport/activity.ts. */
 const silentMs = 15_000
 
 /** Runs until the replica's process dies. @returns a stand-in for `Network.peers`. */

@@ -1,6 +1,6 @@
 // A run as plain data.
 import type { PlannedChange } from '../../../src/simulation/scenario.ts'
-import type { FaultModel, Genesis } from '../../../src/types/index.ts'
+import type { FaultModel, Genesis } from '../../../src/core/types/index.ts'
 
 export interface ChainPlan {
   readonly seed: number

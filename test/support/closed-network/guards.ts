@@ -1,17 +1,17 @@
 // The rules of access of a simulated process: the real ones of a closed node, or those of a former validator that wants
 // to get back in.
-import type { Ask, PeerStatus } from '../../../src/codec/index.ts'
-import { PeerAccess } from '../../../src/network/peers/access.ts'
-import type { PeerAddress } from '../../../src/network/peers/address.ts'
-import { Confirmation } from '../../../src/network/peers/confirmation.ts'
-import { Search } from '../../../src/network/peers/search.ts'
-import { SetQueries } from '../../../src/network/peers/set-queries.ts'
-import type { PeerPolicy } from '../../../src/network/ports.ts'
-import { withholdingAnswers, withholdingRequester } from '../../../src/network/requests/withholding.ts'
-import type { ValidatorSets } from '../../../src/replica/index.ts'
+import type { Ask, PeerStatus } from '../../../src/core/codec/index.ts'
+import { PeerAccess } from '../../../src/node/network/peers/access.ts'
+import type { PeerAddress } from '../../../src/state/home/peer-address.ts'
+import { Confirmation } from '../../../src/node/network/peers/confirmation.ts'
+import { Search } from '../../../src/node/network/peers/search.ts'
+import { SetQueries } from '../../../src/node/network/peers/set-queries.ts'
+import type { PeerPolicy } from '../../../src/node/network/ports.ts'
+import { withholdingAnswers, withholdingRequester } from '../../../src/node/network/requests/withholding.ts'
+import type { ValidatorSets } from '../../../src/node/replica/index.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { Guard } from '../../../src/simulation/world/guard.ts'
-import type { PeerId } from '../../../src/types/index.ts'
+import type { PeerId } from '../../../src/core/types/index.ts'
 
 export interface Surroundings {
   readonly now: () => number

@@ -4,7 +4,7 @@ import { Resuming } from '../../../src/simulation/operators/resuming.ts'
 import { SetChanges } from '../../../src/simulation/set-changes.ts'
 import { type DiskImage, emptyImage } from '../../../src/simulation/world/disk.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
-import type { Checkpoint } from '../../../src/types/index.ts'
+import type { Checkpoint } from '../../../src/core/types/index.ts'
 import { follower, founders, type Shape, sentry, World } from './world.ts'
 
 export interface Backup {

@@ -1,9 +1,9 @@
 // What a validator can publish with its own voting key, by editing what the commands produce.
-import { limitNames } from '../../../src/codec/index.ts'
-import { encodeSignature } from '../../../src/membership/board.ts'
-import { approve } from '../../../src/membership/collect.ts'
-import type { RequestFile } from '../../../src/membership/files.ts'
-import type { SetRequest, Validator } from '../../../src/types/index.ts'
+import { limitNames } from '../../../src/core/codec/index.ts'
+import { encodeSignature } from '../../../src/state/membership/board.ts'
+import { approve } from '../../../src/state/membership/collect.ts'
+import type { RequestFile } from '../../../src/state/membership/files.ts'
+import type { SetRequest, Validator } from '../../../src/core/types/index.ts'
 import { aValidator } from '../set-changes.ts'
 
 /** Returns one variant of a request for each of its fields, and some with entries added, dropped or moved. */

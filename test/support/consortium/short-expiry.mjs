@@ -4,6 +4,6 @@ import { loadWithPatches } from '../../mutants/patch.ts'
 
 const shorter = { from: 'signedLifeBlocks = ', to: 'signedLifeBlocks = 48 || ' }
 loadWithPatches(
-  [{ file: 'codec/limits.ts', ...shorter }],
+  [{ file: 'core/codec/limits.ts', ...shorter }],
   [{ file: 'client/signing/sender-verdict.ts', ...shorter }],
 )

@@ -1,7 +1,7 @@
 // Kills a real node at a chosen write or fsync of a change that spans several files and blocks.
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
-import { checkHome } from '../../../src/check/check.ts'
+import { checkHome } from '../../../src/node/check/check.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
 import type { TestScope } from '../scope.ts'
 import { waitFor } from '../wait.ts'

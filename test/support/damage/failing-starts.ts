@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { homePaths } from '../../../src/home/home.ts'
-import { openDatabase } from '../../../src/node/history/open-database.ts'
-import { prepareRepair } from '../../../src/node/history/repair.ts'
-import { LevelStore } from '../../../src/storage/index.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
+import { openDatabase } from '../../../src/node/process/history/open-database.ts'
+import { prepareRepair } from '../../../src/node/process/history/repair.ts'
+import { LevelStore } from '../../../src/state/storage/index.ts'
 import { aMessage, ChainBuilder } from '../chain-builder.ts'
 
 const [folder = '', scenario, first, step] = process.argv.slice(2)

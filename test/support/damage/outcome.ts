@@ -1,7 +1,7 @@
 // Finds out what a node has done about a damaged file.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { homePaths } from '../../../src/home/home.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { metricIn } from '../metric.ts'
 import type { NodeProcess } from '../node-process.ts'
 import { waitFor } from '../wait.ts'

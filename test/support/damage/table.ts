@@ -14,10 +14,10 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { checkHome } from '../../../src/check/check.ts'
-import { homePaths } from '../../../src/home/home.ts'
+import { checkHome } from '../../../src/node/check/check.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
-import { liveFilesOf, parseLog } from '../../../src/storage/leveldb/log.ts'
+import { liveFilesOf, parseLog } from '../../../src/state/storage/leveldb/log.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
 import { defer, type TestScope, tempDir } from '../scope.ts'
 import { waitFor } from '../wait.ts'

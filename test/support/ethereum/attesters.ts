@@ -1,12 +1,12 @@
 // Validators of a test chain that sign for contracts on Ethereum.
-import { encodeAttesters, hexToBytes, rulesOfSet } from '../../../src/codec/index.ts'
-import type { StatementKind } from '../../../src/crypto/domain.ts'
+import { encodeAttesters, hexToBytes, rulesOfSet } from '../../../src/core/codec/index.ts'
+import type { StatementKind } from '../../../src/core/crypto/domain.ts'
 import {
   createEthereumSigner,
   type EthereumSigner,
   statementHash,
-} from '../../../src/crypto/portable/ethereum.ts'
-import type { FaultModel, Hash, ValidatorSet } from '../../../src/types/index.ts'
+} from '../../../src/core/crypto/portable/ethereum.ts'
+import type { FaultModel, Hash, ValidatorSet } from '../../../src/core/types/index.ts'
 
 export interface Signed {
   readonly address: Uint8Array

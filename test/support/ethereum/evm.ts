@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createLegacyTx } from '@ethereumjs/tx'
 import { createVM, runTx, type VM } from '@ethereumjs/vm'
-import { keccak256 } from '../../../src/crypto/portable/ethereum.ts'
-import { type AbiValue, encodeCall, encodeValues } from '../../../src/ethereum/calldata.ts'
+import { keccak256 } from '../../../src/core/crypto/portable/ethereum.ts'
+import { type AbiValue, encodeCall, encodeValues } from '../../../src/client/ethereum/calldata.ts'
 
 const senderKey = new Uint8Array(32).fill(7)
 

@@ -5,8 +5,8 @@ import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { explain } from '../../../src/cli/errors.ts'
 import { processTerminal } from '../../../src/cli/terminal.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
-import { writeLastBackup } from '../../../src/home/backup/last-backup.ts'
-import { type System, systemOf } from '../../../src/systemd/index.ts'
+import { writeLastBackup } from '../../../src/state/home/backup/last-backup.ts'
+import { type System, systemOf } from '../../../src/cli/systemd/index.ts'
 
 const real = systemOf(process.env, process.cwd())
 const home = 'var/lib/diseq'

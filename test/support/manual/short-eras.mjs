@@ -2,8 +2,12 @@
 // constants are replaced while it loads.
 import { loadWithPatches } from '../../mutants/patch.ts'
 
-loadWithPatches([
-  { file: 'codec/limits.ts', from: 'eraBlocksBounds = [', to: 'eraBlocksBounds = [8 || ' },
-  { file: 'trie/local-state-trie.ts', from: 'fullTrieLeaves = ', to: 'fullTrieLeaves = 16 || ' },
-  { file: 'sequencing/history.ts', from: 'pruningDelayBlocks = ', to: 'pruningDelayBlocks = 8 || ' },
-])
+const patches = [
+  { file: 'core/codec/limits.ts', from: 'eraBlocksBounds = [', to: 'eraBlocksBounds = [8 || ' },
+  { file: 'core/trie/local-state-trie.ts', from: 'fullTrieLeaves = ', to: 'fullTrieLeaves = 16 || ' },
+  { file: 'core/sequencing/history.ts', from: 'pruningDelayBlocks = ', to: 'pruningDelayBlocks = 8 || ' },
+]
+loadWithPatches(
+  patches,
+  patches.map((patch) => ({ ...patch, file: patch.file.replace('core/', '') })),
+)

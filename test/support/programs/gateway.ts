@@ -5,7 +5,7 @@ import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ApiServer } from '../../../src/api/index.ts'
+import type { ApiServer } from '../../../src/node/api/index.ts'
 import type { FakeNode } from '../api-node.ts'
 import { serverOf } from '../chain-node.ts'
 

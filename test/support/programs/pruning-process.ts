@@ -1,7 +1,7 @@
 // Prunes blocks of a database on disk, until it is done or killed. Arguments: folder, first whole block, first ids.
-import { readGenesisFile } from '../../../src/home/genesis.ts'
-import { homePaths } from '../../../src/home/home-paths.ts'
-import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
+import { readGenesisFile } from '../../../src/state/home/genesis.ts'
+import { homePaths } from '../../../src/state/home/home-paths.ts'
+import { ChainStore, LevelStore } from '../../../src/state/storage/index.ts'
 
 const [home = '', whole, ids] = process.argv.slice(2)
 const paths = homePaths(home)

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { names } from '../../../src/dns/index.ts'
+import { names } from '../../../src/node/dns/index.ts'
 import { startNameServer } from '../name-server.ts'
 import { waitFor } from '../wait.ts'
 

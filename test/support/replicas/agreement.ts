@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { TestContext } from 'node:test'
 import { connect, type MessageInput, senderOfSeed } from '../../../src/index.ts'
-import { startNetwork } from '../../../src/testing/index.ts'
+import { startNetwork } from '../../../src/client/testing/index.ts'
 import vectors from '../../vectors/message-json.json' with { type: 'json' }
 import { fc } from '../fast-check.ts'
 import { pythonFolder } from '../python.ts'

@@ -1,7 +1,7 @@
 // Small networks, as values for the sorts and facts of spec/.
 import assert from 'node:assert/strict'
 import { thresholdsOfModel } from '../../../src/simulation/checks/context.ts'
-import type { FaultModel } from '../../../src/types/index.ts'
+import type { FaultModel } from '../../../src/core/types/index.ts'
 import { type Network, smt, tuples } from './smt.ts'
 
 export interface Validators {

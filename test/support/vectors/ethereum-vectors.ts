@@ -2,10 +2,10 @@
 // accept. `node test/support/vectors/ethereum-vectors.ts` writes test/vectors/ethereum.json.
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { encodeAttesters } from '../../../src/codec/index.ts'
-import { createSigner, signingInput } from '../../../src/crypto/native/index.ts'
-import { createEthereumSigner, keccak256, statementHash } from '../../../src/crypto/portable/ethereum.ts'
-import type { Hash } from '../../../src/types/index.ts'
+import { encodeAttesters } from '../../../src/core/codec/index.ts'
+import { createSigner, signingInput } from '../../../src/core/crypto/native/index.ts'
+import { createEthereumSigner, keccak256, statementHash } from '../../../src/core/crypto/portable/ethereum.ts'
+import type { Hash } from '../../../src/core/types/index.ts'
 
 export const ethereumVectorsPath = fileURLToPath(new URL('../../vectors/ethereum.json', import.meta.url))
 const genesisHash = '5d'.repeat(32) as Hash

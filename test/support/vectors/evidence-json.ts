@@ -1,6 +1,6 @@
-import { encodeEvidence, toBase64 } from '../../../src/codec/index.ts'
+import { encodeEvidence, toBase64 } from '../../../src/core/codec/index.ts'
 import { proofTypes } from '../../../src/proofs/formats.ts'
-import type { Evidence } from '../../../src/types/index.ts'
+import type { Evidence } from '../../../src/core/types/index.ts'
 
 /** The proof that `/v1/evidence` gives. */
 export const evidenceJson = (evidence: Evidence) => ({

@@ -8,8 +8,8 @@ import {
   encodePoolCommitmentBody,
   encodeProposalBody,
   encodeVoteBody,
-} from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
+} from '../../../src/core/codec/index.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
 import { type FinalityProofJson, type HeaderChainJson, proofTypes } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
 import type {
@@ -20,7 +20,7 @@ import type {
   SignedKind,
   SignedPayload,
   VoteBody,
-} from '../../../src/types/index.ts'
+} from '../../../src/core/types/index.ts'
 import type { ProvenChain } from '../proven-chain.ts'
 
 /** Changes a copy of a proof. A returned value replaces the copy. */

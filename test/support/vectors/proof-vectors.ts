@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { encodeEvidence, encodeHeader } from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
+import { encodeEvidence, encodeHeader } from '../../../src/core/codec/index.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
 import {
   dataKey,
   type Proven,
@@ -13,7 +13,7 @@ import {
   verifyProof,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
-import type { BlockId, Evidence } from '../../../src/types/index.ts'
+import type { BlockId, Evidence } from '../../../src/core/types/index.ts'
 import {
   addForgedFinalities,
   addForgedHeaders,

@@ -16,7 +16,7 @@ import {
   verifySets,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson, receiptJson } from '../../../src/proofs/make.ts'
-import type { Hash, Header, MessageId } from '../../../src/types/index.ts'
+import type { Hash, Header, MessageId } from '../../../src/core/types/index.ts'
 import { evidenceJson } from './evidence-json.ts'
 import { HeaderChain } from '../chains/header-chain.ts'
 import { type ProofVector, summaryOf } from './proof-vectors.ts'

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
-import { encodeMessage } from '../../../src/codec/index.ts'
-import type { Message } from '../../../src/types/index.ts'
+import { encodeMessage } from '../../../src/core/codec/index.ts'
+import type { Message } from '../../../src/core/types/index.ts'
 import { provenChain } from '../proven-chain.ts'
 
 const { Point } = ed25519

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Refusal } from '../../../src/proofs/index.ts'
-import type { Hash } from '../../../src/types/index.ts'
+import type { Hash } from '../../../src/core/types/index.ts'
 import { SpanChain, type SpanChainOptions } from '../chains/span-chain.ts'
 import type { Basis } from './set-vectors.ts'
 

@@ -1,5 +1,5 @@
 // Statements of lying validators in random schedules.
-import type { Block, Height, ValidatorIndex, View } from '../../../src/types/index.ts'
+import type { Block, Height, ValidatorIndex, View } from '../../../src/core/types/index.ts'
 import { aPoolCommitment, aProposal, aVote, nameOf } from '../consensus.ts'
 import type { Random } from '../random.ts'
 import type { Message } from './voting-node.ts'

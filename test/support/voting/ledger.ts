@@ -1,7 +1,7 @@
 // Collects everything that honest validators signed and checks the safety rules (protocol §6.1, §6.2). It considers all
 // certificates that the signatures allow together with those of Byzantine validators, whether or not anybody assembled them.
 import assert from 'node:assert/strict'
-import { isQuorum, powerOf, type Thresholds } from '../../../src/quorum/index.ts'
+import { isQuorum, powerOf, type Thresholds } from '../../../src/core/quorum/index.ts'
 import type {
   Certificate,
   Height,
@@ -11,7 +11,7 @@ import type {
   Verified,
   View,
   Vote,
-} from '../../../src/types/index.ts'
+} from '../../../src/core/types/index.ts'
 import { verified } from '../consensus.ts'
 
 interface Tally {

@@ -1,6 +1,6 @@
 // Cores with one broken rule each, to show that the search and the schedules find such faults. They are the real core
 // with its state or outputs changed from outside.
-import { type CoreState, type Input, type Output, step } from '../../../src/consensus/index.ts'
+import { type CoreState, type Input, type Output, step } from '../../../src/core/consensus/index.ts'
 import { verified } from '../consensus.ts'
 import type { CoreStep } from './voting-node.ts'
 

@@ -1,8 +1,8 @@
 // Random schedules of the voting core. The seed decides network, Byzantine validators and disturbances. After a chaotic
 // phase the network becomes timely, and two more heights have to become final.
 import assert from 'node:assert/strict'
-import { powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
-import type { FaultModel, ValidatorIndex, View } from '../../../src/types/index.ts'
+import { powerOf, thresholdsOf } from '../../../src/core/quorum/index.ts'
+import type { FaultModel, ValidatorIndex, View } from '../../../src/core/types/index.ts'
 import { Random } from '../random.ts'
 import type { CoreStep } from './voting-node.ts'
 import { VotingWorld, type NetworkConditions } from './voting-world.ts'

@@ -1,8 +1,8 @@
 // States of single validators and the moves between them, found by running the core. Each pair of state and move runs
 // only once, no matter in how many states of the network it occurs.
 import assert from 'node:assert/strict'
-import { step, type Voters } from '../../../src/consensus/index.ts'
-import type { Thresholds } from '../../../src/quorum/index.ts'
+import { step, type Voters } from '../../../src/core/consensus/index.ts'
+import type { Thresholds } from '../../../src/core/quorum/index.ts'
 import { InvariantBroken } from '../../../src/util/assert.ts'
 import { type CoreNode, keyOf, restartNode, startNode, stepNode } from './search-core.ts'
 import { type Move, movesOf } from './search-moves.ts'

@@ -9,8 +9,8 @@ import {
   type Timer,
   type ViewState,
   type Voters,
-} from '../../../src/consensus/index.ts'
-import type { BlockId, Certificate, ValidatorIndex, View } from '../../../src/types/index.ts'
+} from '../../../src/core/consensus/index.ts'
+import type { BlockId, Certificate, ValidatorIndex, View } from '../../../src/core/types/index.ts'
 import { aPoolCommitment, aProposal, aVote, nameOf, verified } from '../consensus.ts'
 import type { Universe } from './search-universe.ts'
 import type { CoreStep } from './voting-node.ts'

@@ -1,6 +1,6 @@
 // All possible events for a validator of the search: every input from others, its timers, and its own work.
-import type { Input } from '../../../src/consensus/index.ts'
-import type { Block, Certificate, ValidatorIndex, View, VoteKind } from '../../../src/types/index.ts'
+import type { Input } from '../../../src/core/consensus/index.ts'
+import type { Block, Certificate, ValidatorIndex, View, VoteKind } from '../../../src/core/types/index.ts'
 import { aCertificate, aProposal, aVote, nameOf } from '../consensus.ts'
 import { type CoreNode, isDecided } from './search-core.ts'
 import type { Universe } from './search-universe.ts'

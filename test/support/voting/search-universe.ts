@@ -1,7 +1,7 @@
 // Everything that can be said in a bounded height: its blocks, and every possible vote and proposal, each with its own
 // bit. There are four validators of power 1; validator v leads view v, and one of them lies.
 import assert from 'node:assert/strict'
-import type { Block, BlockId, ValidatorIndex, View, VoteKind } from '../../../src/types/index.ts'
+import type { Block, BlockId, ValidatorIndex, View, VoteKind } from '../../../src/core/types/index.ts'
 import { aBlock } from '../consensus.ts'
 
 interface PossibleVote {

@@ -16,8 +16,8 @@
 // - nullify votes without effect: the leader's counts alone, another honest one together with the Byzantine validator's.
 // - proposals of a view other than the receiver's. They would wait until the view is entered, and can come then.
 // - states of a validator that no later event can distinguish (Automaton.minimise).
-import { type Thresholds, thresholdsOf } from '../../../src/quorum/index.ts'
-import type { ValidatorIndex } from '../../../src/types/index.ts'
+import { type Thresholds, thresholdsOf } from '../../../src/core/quorum/index.ts'
+import type { ValidatorIndex } from '../../../src/core/types/index.ts'
 import type { Random } from '../random.ts'
 import { Automaton } from './search-automaton.ts'
 import type { CoreNode } from './search-core.ts'

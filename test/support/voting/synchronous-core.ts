@@ -1,6 +1,6 @@
 // One validator's core in the synchronous model, with a clock of the test's own.
-import { createState, type Input, type Output, step } from '../../../src/consensus/index.ts'
-import { thresholdsOf } from '../../../src/quorum/index.ts'
+import { createState, type Input, type Output, step } from '../../../src/core/consensus/index.ts'
+import { thresholdsOf } from '../../../src/core/quorum/index.ts'
 import { aBlock, aCertificate, aPoolCommitment, aProposal } from '../consensus.ts'
 
 export const deltaMs = 1_000

@@ -10,11 +10,11 @@ import {
   type Output,
   step,
   type Voters,
-} from '../../../src/consensus/index.ts'
-import { isSynchronous } from '../../../src/consensus/state.ts'
-import { isQuorum, isStrong, powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
+} from '../../../src/core/consensus/index.ts'
+import { isSynchronous } from '../../../src/core/consensus/state.ts'
+import { isQuorum, isStrong, powerOf, thresholdsOf } from '../../../src/core/quorum/index.ts'
 import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
-import type { Block, BlockId, Certificate, PoolCommitment, Verified, Vote } from '../../../src/types/index.ts'
+import type { Block, BlockId, Certificate, PoolCommitment, Verified, Vote } from '../../../src/core/types/index.ts'
 import { aBlock, aPoolCommitment, nameOf, verified } from '../consensus.ts'
 import { EventHeap } from './event-heap.ts'
 import type { Random } from '../random.ts'

@@ -10,8 +10,8 @@
 // Delay: the view of an honest leader fails. The victim hears of an old notarization or a commitment right before it takes
 // its lock or calls the roll, so the leader may hear of it only after it proposed.
 import assert from 'node:assert/strict'
-import { type Input, leaderOf } from '../../../src/consensus/index.ts'
-import type { BlockId, Certificate, Proposal, Verified, Vote } from '../../../src/types/index.ts'
+import { type Input, leaderOf } from '../../../src/core/consensus/index.ts'
+import type { BlockId, Certificate, Proposal, Verified, Vote } from '../../../src/core/types/index.ts'
 import { aPoolCommitment, nameOf, verified } from '../consensus.ts'
 import type { Tally, SynchronousHeight, SynchronousNode } from './synchronous-height.ts'
 

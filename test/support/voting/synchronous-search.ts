@@ -1,5 +1,5 @@
 // Seed -> a timed height: its validators, their powers, the Byzantine validators among them, and the disturbance.
-import { thresholdsOf } from '../../../src/quorum/index.ts'
+import { thresholdsOf } from '../../../src/core/quorum/index.ts'
 import { Random } from '../random.ts'
 import { SynchronousHeight, type SynchronousHeightOptions } from './synchronous-height.ts'
 import { deltaMs } from './synchronous-plotters.ts'

@@ -12,7 +12,7 @@ import {
   step,
   type Timer,
   type Voters,
-} from '../../../src/consensus/index.ts'
+} from '../../../src/core/consensus/index.ts'
 import type {
   Block,
   BlockId,
@@ -24,7 +24,7 @@ import type {
   ValidatorIndex,
   Verified,
   Vote,
-} from '../../../src/types/index.ts'
+} from '../../../src/core/types/index.ts'
 import { aPoolCommitment, verified } from '../consensus.ts'
 
 /** Messages between validators. */

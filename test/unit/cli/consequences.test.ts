@@ -7,9 +7,9 @@ import {
   sealedWarnings,
 } from '../../../src/cli/commands/validators/consequences.ts'
 import { reviewChange } from '../../../src/cli/commands/validators/review.ts'
-import { setOfGenesis } from '../../../src/codec/index.ts'
-import { announceGuards, attestsIn } from '../../../src/network/patches/user-agent.ts'
-import { aChain } from '../network/signed-frames.ts'
+import { setOfGenesis } from '../../../src/core/codec/index.ts'
+import { announceGuards, attestsIn } from '../../../src/node/network/patches/user-agent.ts'
+import { aChain } from '../node/network/signed-frames.ts'
 
 const roll = setOfGenesis(aChain({ count: 5 }).genesis)
 const setOf = (powers: readonly number[]) => ({

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
-import { homePaths, makeHome } from '../../../src/home/home.ts'
-import { writeKeys } from '../../../src/home/keys.ts'
+import { homePaths, makeHome } from '../../../src/state/home/home.ts'
+import { writeKeys } from '../../../src/state/home/keys.ts'
 import {
   ChainStore,
   ForkFile,
   LevelStore,
   NodeRecordFile,
   SigningRecord,
-} from '../../../src/storage/index.ts'
+} from '../../../src/state/storage/index.ts'
 import { tempDir } from '../../support/scope.ts'
-import { aFullStore } from '../replica/full-store.ts'
-import { aVote } from '../storage/signing/signing-fixture.ts'
+import { aFullStore } from '../node/replica/full-store.ts'
+import { aVote } from '../state/storage/signing/signing-fixture.ts'
 
 async function run(...args: string[]) {
   const [out, err]: [string[], string[]] = [[], []]

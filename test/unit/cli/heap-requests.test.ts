@@ -4,8 +4,8 @@ import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { answerHeapRequests, requestHeap } from '../../../src/cli/heap-requests.ts'
-import { homePaths } from '../../../src/home/home.ts'
-import { createLogger } from '../../../src/node/log.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
+import { createLogger } from '../../../src/node/process/log.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
 const log = createLogger({ logLevel: 'silent', logFormat: 'json' })

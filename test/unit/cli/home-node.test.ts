@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { mock, test } from 'node:test'
 import { addressOfHome } from '../../../src/cli/home-node.ts'
 import { runCli } from '../../../src/cli/program.ts'
-import { homePaths } from '../../../src/home/home-paths.ts'
-import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { homePaths } from '../../../src/state/home/home-paths.ts'
+import { peerIdOfHome } from '../../../src/state/home/keys.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/state/home/testnet.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const network = join(tempDir(), 'network')

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { mock, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
-import { homePaths } from '../../../src/home/home-paths.ts'
-import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { homePaths } from '../../../src/state/home/home-paths.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/state/home/testnet.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const network = join(tempDir(), 'network')

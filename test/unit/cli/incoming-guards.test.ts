@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { guardWarnings } from '../../../src/cli/commands/validators/incoming-guards.ts'
 import type { NodeStatus } from '../../../src/client/index.ts'
-import type { PeerId } from '../../../src/types/index.ts'
+import type { PeerId } from '../../../src/core/types/index.ts'
 
 type Guards = NodeStatus['guards']
 const [anna, dora, follower] = ['anna', 'dora', 'follower'] as [PeerId, PeerId, PeerId]

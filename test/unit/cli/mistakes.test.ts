@@ -5,7 +5,7 @@ import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync, wr
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
-import { openHome } from '../../../src/node/open-home.ts'
+import { openHome } from '../../../src/node/process/open-home.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const scratch = tempDir()

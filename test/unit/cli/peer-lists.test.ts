@@ -3,9 +3,9 @@ import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { editLists, withLists } from '../../../src/cli/peer-lists.ts'
-import { loadSettings, readConfigFile } from '../../../src/home/config.ts'
-import { configFileText } from '../../../src/home/config-file.ts'
-import { writeRunningSettings } from '../../../src/home/running-settings.ts'
+import { loadSettings, readConfigFile } from '../../../src/state/home/config.ts'
+import { configFileText } from '../../../src/state/home/config-file.ts'
+import { writeRunningSettings } from '../../../src/state/home/running-settings.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const [a, b, c] = ['a', 'b', 'c'].map((letter) => `12D3KooW${letter.repeat(44)}`)

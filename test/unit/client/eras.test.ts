@@ -6,7 +6,7 @@ import { Client, isPruned, NamespaceSequencer, VerifiedClient } from '../../../s
 import type { ClientError, ClientOptions } from '../../../src/client/index.ts'
 import { LightClient } from '../../../src/client/consumer/index.ts'
 import { genesisBlock, verifyFinality } from '../../../src/proofs/index.ts'
-import type { Message, MessageId } from '../../../src/types/index.ts'
+import type { Message, MessageId } from '../../../src/core/types/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { powerChange } from '../../support/power-change.ts'

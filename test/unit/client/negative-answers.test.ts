@@ -1,7 +1,7 @@
 // Protocol CL7 for reads: what nodes that are not ready say of things that they lack, and what clients make of it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { pollMs } from '../../../src/client/core/retries.ts'
+import { pollMs } from '../../../src/client/transport/retries.ts'
 import { Client, VerifiedClient } from '../../../src/client/index.ts'
 import { consume } from '../../../src/client/consumer/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'

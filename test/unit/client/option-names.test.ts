@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { LightClient } from '../../../src/client/consumer/index.ts'
-import { exampleGenesisText } from '../../../src/home/examples.ts'
+import { exampleGenesisText } from '../../../src/state/home/examples.ts'
 import {
   Client,
   connect,
@@ -12,7 +12,7 @@ import {
   trustGenesis,
   VerifiedClient,
 } from '../../../src/index.ts'
-import { openAuction } from '../../../src/sealed/index.ts'
+import { openAuction } from '../../../src/client/sealed/index.ts'
 
 const urlOf = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
 

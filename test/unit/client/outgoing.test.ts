@@ -12,7 +12,7 @@ import {
   VerifiedClient,
   verifySignedMessage,
 } from '../../../src/index.ts'
-import { placementOf, seal } from '../../../src/sealed/index.ts'
+import { placementOf, seal } from '../../../src/client/sealed/index.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { ann, ben } from '../../support/consuming.ts'
 import { provenChain } from '../../support/proven-chain.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { consume } from '../../../src/client/consumer/index.ts'
 import { timeOf } from '../../../src/client/reading/stream-options.ts'
-import { timeOf as parameterOf } from '../../../src/api/routes/parameters.ts'
+import { timeOf as parameterOf } from '../../../src/node/api/routes/parameters.ts'
 import { timeOrDateOption } from '../../../src/cli/command.ts'
 import bounds from '../../data/period-bounds.json' with { type: 'json' }
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'

@@ -17,9 +17,9 @@ import {
   encodeMessage,
   hexToBytes,
   messageIdOf,
-} from '../../../src/codec/index.ts'
+} from '../../../src/core/codec/index.ts'
 import { trustGenesis } from '../../../src/proofs/index.ts'
-import { isInItsTime, oldestThatCounts } from '../../../src/sequencing/eras.ts'
+import { isInItsTime, oldestThatCounts } from '../../../src/core/sequencing/eras.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { chainOf } from '../../support/proven-chain.ts'
 

@@ -9,10 +9,10 @@ import {
   encodeSealed,
   messageIdOf,
   setOfGenesis,
-} from '../../../src/codec/index.ts'
-import { sha256, verifySignature } from '../../../src/crypto/portable/index.ts'
+} from '../../../src/core/codec/index.ts'
+import { sha256, verifySignature } from '../../../src/core/crypto/portable/index.ts'
 import { decodeContent, isStructured } from '../../../src/explorer/logic/content.ts'
-import { evidenceNamespace, messageOfSetChange } from '../../../src/sequencing/reserved.ts'
+import { evidenceNamespace, messageOfSetChange } from '../../../src/core/sequencing/reserved.ts'
 import { genesisOf, requestFrom, signedChange } from '../../support/set-changes.ts'
 
 const genesis = genesisOf([1, 1, 1, 1])

@@ -6,8 +6,8 @@ import {
   encodeCommitments,
   encodeHeader,
   encodePoolCommitmentBody,
-} from '../../../src/codec/index.ts'
-import { proveVrf, sha256, vrfOutputOf } from '../../../src/crypto/portable/index.ts'
+} from '../../../src/core/codec/index.ts'
+import { proveVrf, sha256, vrfOutputOf } from '../../../src/core/crypto/portable/index.ts'
 import {
   phasePercentiles,
   percentile,
@@ -16,10 +16,10 @@ import {
 } from '../../../src/explorer/logic/stats.ts'
 import { merkleSteps } from '../../../src/explorer/logic/merkle-steps.ts'
 import { batchOfMessage, verifyOrder, explainOrder } from '../../../src/explorer/logic/order.ts'
-import { thresholdsOf } from '../../../src/quorum/index.ts'
-import { batchesHash } from '../../../src/sequencing/header.ts'
-import { merklePath, merkleRoot } from '../../../src/sequencing/merkle.ts'
-import { orderBatches } from '../../../src/sequencing/order.ts'
+import { thresholdsOf } from '../../../src/core/quorum/index.ts'
+import { batchesHash } from '../../../src/core/sequencing/header.ts'
+import { merklePath, merkleRoot } from '../../../src/core/sequencing/merkle.ts'
+import { orderBatches } from '../../../src/core/sequencing/order.ts'
 
 const powers = [1, 1, 1, 1]
 const thresholds = thresholdsOf(powers, 'byzantine')

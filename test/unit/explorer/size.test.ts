@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { readPage } from '../../../src/api/page.ts'
+import { readPage } from '../../../src/node/api/page.ts'
 
 test('the page and all its files have at most 155 KB gzipped', () => {
   const page = readPage(fileURLToPath(new URL('../../../dist/explorer', import.meta.url)))

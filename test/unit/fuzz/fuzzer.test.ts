@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bytesToHex } from '../../../src/codec/index.ts'
+import { bytesToHex } from '../../../src/core/codec/index.ts'
 import { fuzz } from '../../support/bad-input/fuzz.ts'
 
 const corpus = [Uint8Array.of(3, 1, 2, 3)]

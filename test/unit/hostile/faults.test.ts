@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { homePaths } from '../../../src/home/home.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { Faults } from '../../hostile/faults.ts'
 import { tempDir } from '../../support/scope.ts'
 

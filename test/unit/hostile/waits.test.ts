@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
-import { homePaths } from '../../../src/home/home.ts'
+import { homePaths } from '../../../src/state/home/home.ts'
 import { withinStopLimit } from '../../hostile/stop-limit.ts'
 import { allWell, finalEverywhere, raises, started } from '../../hostile/topology-checks.ts'
 import { outcomeOf, settle } from '../../support/damage/outcome.ts'

@@ -1,8 +1,8 @@
 // Forged proofs, each refused by the check that it fails.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeCertificate, encodeHeader, genesisToJson, hexToBytes } from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
+import { encodeCertificate, encodeHeader, genesisToJson, hexToBytes } from '../../../src/core/codec/index.ts'
+import { sha256 } from '../../../src/core/crypto/native/index.ts'
 import {
   type FinalityProofJson,
   genesisBlock,
@@ -21,7 +21,7 @@ import {
   verifyTrie,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
-import type { BlockId, Certificate, Header, VoteBody } from '../../../src/types/index.ts'
+import type { BlockId, Certificate, Header, VoteBody } from '../../../src/core/types/index.ts'
 import {
   assertProven,
   chainOf,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256 } from '#crypto'
-import { sha256 as portableSha256 } from '../../../src/crypto/portable/hash.ts'
+import { sha256 as portableSha256 } from '../../../src/core/crypto/portable/hash.ts'
 import { idOfEncoded, rootOfBlock, rootOfNamespace } from '../../../src/proofs/hashes.ts'
 
 test("the fast hashes equal those of a user's SHA-256, which then computes every one of them", () => {

@@ -16,7 +16,7 @@ import {
   verifyProof,
   verifyTrie,
 } from '../../../src/proofs/index.ts'
-import type { Message } from '../../../src/types/index.ts'
+import type { Message } from '../../../src/core/types/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { HeaderChain } from '../../support/chains/header-chain.ts'

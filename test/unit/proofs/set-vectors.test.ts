@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { verifyProof } from '../../../src/proofs/index.ts'
-import type { Genesis } from '../../../src/types/index.ts'
+import type { Genesis } from '../../../src/core/types/index.ts'
 import { summaryOf } from '../../support/vectors/proof-vectors.ts'
 import { trustOf } from '../../support/set-changes.ts'
 import {

@@ -15,7 +15,7 @@ import {
   verifySets,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
-import type { Hash, Header } from '../../../src/types/index.ts'
+import type { Hash, Header } from '../../../src/core/types/index.ts'
 import { HeaderChain } from '../../support/chains/header-chain.ts'
 import { assertProven, there } from '../../support/proven-chain.ts'
 import { trustOf } from '../../support/set-changes.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { sha256, verifySignature } from '../../../src/crypto/native/index.ts'
+import { sha256, verifySignature } from '../../../src/core/crypto/native/index.ts'
 import {
   type ProvenSpans,
   trustedBlockOf,

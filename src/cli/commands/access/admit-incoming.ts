@@ -1,7 +1,7 @@
 // Has the signer's own node admit the incoming validators of a change request, so that they can catch up (protocol C10).
-import { incomingOf, powerChangeOf } from '../../../membership/difference.ts'
-import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
-import { namesOf } from '../../../membership/names.ts'
+import { incomingOf, powerChangeOf } from '../../../state/membership/difference.ts'
+import type { RequestFile, SignatureFile } from '../../../state/membership/files.ts'
+import { namesOf } from '../../../state/membership/names.ts'
 import { formatText, formatTime } from '../../format.ts'
 import { fetchRoute } from '../../node-routes.ts'
 import type { Terminal } from '../../terminal.ts'

@@ -1,9 +1,9 @@
 // Runs `diseq access deny`, `allow` and `remove`: checks the peers, writes the lists, and waits until the node applies them.
-import type { Owner } from '../../../accounts/index.ts'
+import type { Owner } from '../../../state/accounts/index.ts'
 import { ClientError } from '../../../client/index.ts'
-import { homePaths } from '../../../home/home-paths.ts'
-import { peerIdOfHome } from '../../../home/keys.ts'
-import type { AccessView } from '../../../node/api/access-view.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
+import { peerIdOfHome } from '../../../state/home/keys.ts'
+import type { AccessView } from '../../../node/process/api/access-view.ts'
 import type { CommonOptions, Context } from '../../command.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { until } from '../../file-edits.ts'

@@ -1,7 +1,7 @@
 // Finds the peers that the arguments of `diseq access` mean.
-import { peerIds } from '../../../home/option-types.ts'
-import { nameText } from '../../../membership/names.ts'
-import type { AccessView } from '../../../node/api/access-view.ts'
+import { peerIds } from '../../../state/home/option-types.ts'
+import { nameText } from '../../../state/membership/names.ts'
+import type { AccessView } from '../../../node/process/api/access-view.ts'
 import { editDistance } from '../../../util/spelling.ts'
 import { UsageError } from '../../errors.ts'
 

@@ -1,9 +1,9 @@
 // What `diseq restore` and `diseq signing resume` say about the peers and tokens of an old copy. Any of them may have been
 // revoked since.
-import { heldCredentials } from '../../../home/held-access.ts'
-import { homePaths } from '../../../home/home-paths.ts'
-import { isSignerHome } from '../../../home/keys.ts'
-import type { AccessView } from '../../../node/api/access-view.ts'
+import { heldCredentials } from '../../../state/home/held-access.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
+import { isSignerHome } from '../../../state/home/keys.ts'
+import type { AccessView } from '../../../node/process/api/access-view.ts'
 import { quietly } from '../../../util/quietly.ts'
 import { formatText, shellWord, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'

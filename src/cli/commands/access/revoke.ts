@@ -1,7 +1,7 @@
 // `diseq access deny` and `remove`.
-import { companySuffix, splitEntry } from '../../../accounts/index.ts'
-import type { AccessView } from '../../../node/api/access-view.ts'
-import { irrevocableRequestsText } from '../../../node/health/permissions-view.ts'
+import { companySuffix, splitEntry } from '../../../state/accounts/index.ts'
+import type { AccessView } from '../../../node/process/api/access-view.ts'
+import { irrevocableRequestsText } from '../../../node/process/health/permissions-view.ts'
 import { shellWord } from '../../format.ts'
 import { requireNoSuccessor, successorText } from '../../owners.ts'
 import { type Edit, requireNoFault, type Situation } from './edits.ts'

@@ -1,9 +1,9 @@
 // Gets the view of `diseq access` from a home's running node, or else from its files.
 import { Client, ClientError } from '../../../client/index.ts'
-import { homePaths } from '../../../home/home-paths.ts'
-import { peerIdOfHome } from '../../../home/keys.ts'
-import { isThere } from '../../../home/text.ts'
-import type { AccessView } from '../../../node/api/access-view.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
+import { peerIdOfHome } from '../../../state/home/keys.ts'
+import { isThere } from '../../../state/home/text.ts'
+import type { AccessView } from '../../../node/process/api/access-view.ts'
 import { Failure } from '../../errors.ts'
 import { fetchRoute } from '../../node-routes.ts'
 
@@ -34,7 +34,7 @@ export async function runningView({ home, node }: Place): Promise<AccessView> {
 
 /** Loads the storage code only when it is needed. @throws HomeError, StorageError */
 export async function storedView(home: string): Promise<AccessView> {
-  const { storedAccess } = await import('../../../node/accounts/stored-access.ts')
+  const { storedAccess } = await import('../../../node/process/accounts/stored-access.ts')
   return storedAccess(home)
 }
 

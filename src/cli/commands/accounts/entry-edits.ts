@@ -1,7 +1,7 @@
 // Changes one entry of an accounts file in place, so that its comments and aliases survive.
 import { isDeepStrictEqual } from 'node:util'
 import { type Document, isAlias, isMap, isScalar, isSeq, type YAMLMap } from 'yaml'
-import type { AccountEntry, AccountsFile } from '../../../accounts/index.ts'
+import type { AccountEntry, AccountsFile } from '../../../state/accounts/index.ts'
 import { assert } from '../../../util/assert.ts'
 import { UsageError } from '../../errors.ts'
 

@@ -3,25 +3,25 @@ import { rmSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Document } from 'yaml'
-import type { AccountsFile } from '../../../accounts/index.ts'
+import type { AccountsFile } from '../../../state/accounts/index.ts'
 import {
   accountsDocument,
   accountsText,
   missingAccounts,
   newAccountsText,
   readAccountsFile,
-} from '../../../home/accounts-file.ts'
+} from '../../../state/home/accounts-file.ts'
 import {
   accountsPathOf,
   loadSettings,
   readConfigFile,
   type Settings,
   sourceOf,
-} from '../../../home/config.ts'
-import { homePaths } from '../../../home/home-paths.ts'
+} from '../../../state/home/config.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
 import { quietly } from '../../../util/quietly.ts'
-import { isThere, plainValue, readTextFile, withHomeFolder } from '../../../home/text.ts'
-import { behindLinks } from '../../../storage/whole-file.ts'
+import { isThere, plainValue, readTextFile, withHomeFolder } from '../../../state/home/text.ts'
+import { behindLinks } from '../../../state/storage/whole-file.ts'
 import { dropRoot, prepareAccountsEdit } from '../../drop-root.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { rewrite, until, whileLocked } from '../../file-edits.ts'

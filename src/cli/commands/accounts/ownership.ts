@@ -1,9 +1,9 @@
 // The owner of an account, by the validators that a home's files name. They can be read while its node runs.
-import type { Owner } from '../../../accounts/index.ts'
-import { readAccountsFile } from '../../../home/accounts-file.ts'
-import { isClosedNode } from '../../../home/closed.ts'
-import { peerIdOfHome } from '../../../home/keys.ts'
-import { isThere, readTextFile } from '../../../home/text.ts'
+import type { Owner } from '../../../state/accounts/index.ts'
+import { readAccountsFile } from '../../../state/home/accounts-file.ts'
+import { isClosedNode } from '../../../state/home/closed.ts'
+import { peerIdOfHome } from '../../../state/home/keys.ts'
+import { isThere, readTextFile } from '../../../state/home/text.ts'
 import { UsageError } from '../../errors.ts'
 import { ownerRequired, requireNoSuccessor, resolveOwner } from '../../owners.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -43,7 +43,7 @@ export async function ownerNames(
 ): Promise<ReadonlyMap<Owner, string>> {
   if (home === undefined || entries.every(({ owner = 'self' }) => owner === 'self')) return new Map()
   // Loads the storage code only when it is needed.
-  const { storedSets } = await import('../../../node/accounts/stored-access.ts')
+  const { storedSets } = await import('../../../node/process/accounts/stored-access.ts')
   const sets = await storedSets(home).catch(() => undefined)
   return new Map(
     [...(sets?.succession.operators ?? [])].map(([peerId, { validator, state }]) => [

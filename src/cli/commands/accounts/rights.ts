@@ -1,5 +1,5 @@
 // Keeps an edit of an account to the rights that it names, and describes the rights that result.
-import { grants, messagesPerDayOf, type Terms } from '../../../accounts/index.ts'
+import { grants, messagesPerDayOf, type Terms } from '../../../state/accounts/index.ts'
 import { UsageError } from '../../errors.ts'
 import { formatText, shellWord } from '../../format.ts'
 import type { FieldChanges } from './entry-edits.ts'

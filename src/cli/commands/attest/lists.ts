@@ -8,7 +8,7 @@ import {
   attesterList,
   type CheckedList,
   decodeAttesters,
-} from '../../../ethereum/index.ts'
+} from '../../../client/ethereum/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 import { MaybeLagging, NotYet } from '../../lagging-node.ts'

@@ -1,7 +1,7 @@
 // Options and output helpers shared by all modes of `diseq attest`.
 import { readFileSync } from 'node:fs'
 import { Client } from '../../../client/index.ts'
-import type { AttestedCall } from '../../../ethereum/index.ts'
+import type { AttestedCall } from '../../../client/ethereum/index.ts'
 import type { CommonOptions } from '../../command.ts'
 import { MaybeLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'

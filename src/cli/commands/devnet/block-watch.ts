@@ -1,5 +1,5 @@
 // Polls a network's final blocks over HTTP for `devnet`, with failover between nodes.
-import { sleep } from '../../../client/core/signals.ts'
+import { sleep } from '../../../client/transport/signals.ts'
 import { type BlockReply, Client, ClientError } from '../../../client/index.ts'
 
 interface BlockWatchOptions {

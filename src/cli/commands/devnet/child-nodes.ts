@@ -3,9 +3,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createWriteStream, existsSync, readFileSync, type WriteStream } from 'node:fs'
 import type { Readable } from 'node:stream'
-import { environmentNameOf, optionKeys, optionOf } from '../../../home/config.ts'
-import { homePaths } from '../../../home/home.ts'
-import type { TestnetNode } from '../../../home/testnet.ts'
+import { environmentNameOf, optionKeys, optionOf } from '../../../state/home/config.ts'
+import { homePaths } from '../../../state/home/home.ts'
+import type { TestnetNode } from '../../../state/home/testnet.ts'
 import { environmentOf } from '../../config-flags.ts'
 import { nodeArguments, nodeEnvironment, stopProcess } from '../../node-process.ts'
 

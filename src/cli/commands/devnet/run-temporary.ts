@@ -1,6 +1,6 @@
 // `diseq devnet --temporary`: `diseq/testing` for tests in other languages.
-import { environmentNameOf } from '../../../home/config.ts'
-import { startNetwork } from '../../../testing/index.ts'
+import { environmentNameOf } from '../../../state/home/config.ts'
+import { startNetwork } from '../../../client/testing/index.ts'
 import { errorMessage } from '../../../util/errors.ts'
 import { flagsGiven, sharedKeys } from '../../config-flags.ts'
 import { Failure } from '../../errors.ts'

@@ -1,6 +1,6 @@
 // The process that runs a temporary network for `diseq/testing` and `diseq devnet --temporary`. It answers its parent's
 // requests in order, and removes the network when it is told to or the parent is gone.
-import type { Reply, Request } from '../../../testing/ports.ts'
+import type { Reply, Request } from '../../../client/testing/ports.ts'
 import { lineOf } from '../../errors.ts'
 import { TemporaryNetwork } from './temporary-network.ts'
 

@@ -5,15 +5,15 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Command } from 'commander'
 import { Client, ClientError } from '../../../client/index.ts'
-import { type Flags, formatHostPort, loadConfig } from '../../../home/config.ts'
-import { homePaths } from '../../../home/home.ts'
+import { type Flags, formatHostPort, loadConfig } from '../../../state/home/config.ts'
+import { homePaths } from '../../../state/home/home.ts'
 import {
   defaultTestnetOptions,
   makeTestnet,
   type TestnetNode,
   type TestnetOptions,
-} from '../../../home/testnet.ts'
-import type { Description, Request } from '../../../testing/ports.ts'
+} from '../../../state/home/testnet.ts'
+import type { Description, Request } from '../../../client/testing/ports.ts'
 import { assert } from '../../../util/assert.ts'
 import { environmentOf, sharedKeys } from '../../config-flags.ts'
 import { takeTokenOfHome } from '../../credentials.ts'

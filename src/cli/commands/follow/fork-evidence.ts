@@ -2,8 +2,8 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { HomeError } from '../../../home/home-error.ts'
-import { replaceFileSync } from '../../../storage/whole-file.ts'
+import { HomeError } from '../../../state/home/home-error.ts'
+import { replaceFileSync } from '../../../state/storage/whole-file.ts'
 import { prepareOutput } from '../../drop-root.ts'
 
 /** Returns the file's path. If another user could redirect root at `wanted`, it is in a new temporary directory, because

@@ -1,6 +1,6 @@
 // The blocks that `diseq follow --light` reads: where it starts for `--from` and `--since`, and which is the latest.
-import type { CallContext } from '../../../client/core/options.ts'
-import { retry } from '../../../client/core/retries.ts'
+import type { CallContext } from '../../../client/transport/options.ts'
+import { retry } from '../../../client/transport/retries.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
 import { ClientError } from '../../../client/index.ts'
 import {

@@ -1,10 +1,10 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
 import { readFileSync, statSync } from 'node:fs'
-import { isReservedFile, requireRootsFile } from '../../../home/root-paths.ts'
-import { isThere, readTextFile } from '../../../home/text.ts'
+import { isReservedFile, requireRootsFile } from '../../../state/home/root-paths.ts'
+import { isThere, readTextFile } from '../../../state/home/text.ts'
 import { type Trust, type TrustedBlock, trustCheckpoint } from '../../../proofs/index.ts'
-import { replaceFileSync } from '../../../storage/whole-file.ts'
+import { replaceFileSync } from '../../../state/storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 

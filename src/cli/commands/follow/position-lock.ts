@@ -3,8 +3,8 @@
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { Level } from 'level'
-import { requireRootsPath } from '../../../home/root-paths.ts'
-import { behindLinks } from '../../../storage/whole-file.ts'
+import { requireRootsPath } from '../../../state/home/root-paths.ts'
+import { behindLinks } from '../../../state/storage/whole-file.ts'
 import { quietly } from '../../../util/quietly.ts'
 import { Failure } from '../../errors.ts'
 

@@ -1,6 +1,6 @@
 // Decodes the file of an import, and names the files that people mistake for text.
 import { isAscii, isUtf8 } from 'node:buffer'
-import { encodingOf } from '../../../home/text.ts'
+import { encodingOf } from '../../../state/home/text.ts'
 import { UsageError } from '../../errors.ts'
 
 const saveAsCsv = 'save the sheet as "CSV UTF-8", and import that file'

@@ -1,8 +1,8 @@
 // The state file of an import: all that a later run needs to make the very same messages again.
 import { createHash, type Hash } from 'node:crypto'
-import { isReservedFile, requireRootsFile } from '../../../home/root-paths.ts'
-import { isThere, readTextFile } from '../../../home/text.ts'
-import { replaceFileSync } from '../../../storage/whole-file.ts'
+import { isReservedFile, requireRootsFile } from '../../../state/home/root-paths.ts'
+import { isThere, readTextFile } from '../../../state/home/text.ts'
+import { replaceFileSync } from '../../../state/storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { lockPosition } from '../follow/position-lock.ts'
 import type { Layout } from './layout.ts'

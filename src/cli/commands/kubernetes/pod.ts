@@ -1,11 +1,11 @@
 // What a pod knows of the validators while it has no node: from the network if that answers, else from its files.
 import { dirname, join } from 'node:path'
-import { readCheckpoint } from '../../../home/checkpoint.ts'
-import { formatHostPort } from '../../../home/config.ts'
-import { homePaths } from '../../../home/home-paths.ts'
-import { readSentFile } from '../../../home/sent-json.ts'
-import { isThere, readTextFile } from '../../../home/text.ts'
-import type { Genesis } from '../../../types/index.ts'
+import { readCheckpoint } from '../../../state/home/checkpoint.ts'
+import { formatHostPort } from '../../../state/home/config.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
+import { readSentFile } from '../../../state/home/sent-json.ts'
+import { isThere, readTextFile } from '../../../state/home/text.ts'
+import type { Genesis } from '../../../core/types/index.ts'
 import type { Terminal } from '../../terminal.ts'
 
 export interface Pod {

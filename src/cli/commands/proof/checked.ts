@@ -1,5 +1,5 @@
 // `diseq proof` with a genesis file prints only a proof that verifies, and that is about what was asked.
-import { nameOf, unescapePatterns } from '../../../client/core/names.ts'
+import { nameOf, unescapePatterns } from '../../../client/transport/names.ts'
 import { VerifiedClient } from '../../../client/index.ts'
 import { newestHeaderOf } from '../../../proofs/attach-sets.ts'
 import {

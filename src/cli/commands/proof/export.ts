@@ -2,7 +2,7 @@
 import { anchorBefore, anchorOf } from '../../../client/consumer/heights.ts'
 import { Client } from '../../../client/index.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
-import { readSentFile } from '../../../home/sent-json.ts'
+import { readSentFile } from '../../../state/home/sent-json.ts'
 import { newestHeaderOf } from '../../../proofs/attach-sets.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { asciiJson } from '../../format.ts'

@@ -1,7 +1,7 @@
 // Reads messages from arguments and standard input, and splits them into request-sized groups.
 import { statSync } from 'node:fs'
 import type { OutgoingMessage } from '../../../client/index.ts'
-import { plainHex, readFile } from '../../../home/text.ts'
+import { plainHex, readFile } from '../../../state/home/text.ts'
 import { UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { allOf, lineBytesMax, messageLinesOf } from '../../text-lines.ts'

@@ -8,8 +8,8 @@ import {
   signMessage,
   VerifiedClient,
 } from '../../../client/index.ts'
-import { requirePrivateKey } from '../../../home/privacy.ts'
-import { readSenderKey, senderTrustOf } from '../../../home/senders.ts'
+import { requirePrivateKey } from '../../../state/home/privacy.ts'
+import { readSenderKey, senderTrustOf } from '../../../state/home/senders.ts'
 import { atCurrentRate } from '../../../util/rate-text.ts'
 import { UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'

@@ -1,8 +1,8 @@
 // Signs a change request with a home's voting key, once the operator has reviewed it.
 import { ClientError } from '../../../client/index.ts'
-import { approve, signerOf } from '../../../membership/collect.ts'
-import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
-import { rotationsOf } from '../../../membership/succession.ts'
+import { approve, signerOf } from '../../../state/membership/collect.ts'
+import type { RequestFile, SignatureFile } from '../../../state/membership/files.ts'
+import { rotationsOf } from '../../../state/membership/succession.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { admitIncoming } from '../access/admit-incoming.ts'

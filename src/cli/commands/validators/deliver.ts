@@ -1,18 +1,18 @@
 // Submits a change request with its signatures, and waits until it takes effect.
 import { abandonSends } from '../../../client/client.ts'
-import { sleep } from '../../../client/core/signals.ts'
+import { sleep } from '../../../client/transport/signals.ts'
 import { Client, ClientError } from '../../../client/index.ts'
 import {
   collectSignatures,
   encodeSetChange,
   type SignatureWithSource,
   validatorsNamespace,
-} from '../../../membership/collect.ts'
-import { incomingOf } from '../../../membership/difference.ts'
-import type { RequestFile } from '../../../membership/files.ts'
-import { namesOf } from '../../../membership/names.ts'
-import { findValidator } from '../../../membership/propose.ts'
-import type { SetChange, ValidatorIndex } from '../../../types/index.ts'
+} from '../../../state/membership/collect.ts'
+import { incomingOf } from '../../../state/membership/difference.ts'
+import type { RequestFile } from '../../../state/membership/files.ts'
+import { namesOf } from '../../../state/membership/names.ts'
+import { findValidator } from '../../../state/membership/propose.ts'
+import type { SetChange, ValidatorIndex } from '../../../core/types/index.ts'
 import { Failure } from '../../errors.ts'
 import { useTokenOfHome } from '../../home-node.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'

@@ -1,11 +1,11 @@
 // Holds a change request back until its incoming validators attest. The others would otherwise sign an attester list without
 // spare power, with which one Byzantine validator can strand a contract for good.
-import { sleep } from '../../../client/core/signals.ts'
+import { sleep } from '../../../client/transport/signals.ts'
 import { Client, ClientError } from '../../../client/index.ts'
-import { incomingOf } from '../../../membership/difference.ts'
-import type { RequestFile } from '../../../membership/files.ts'
-import { namesOf } from '../../../membership/names.ts'
-import { findValidator } from '../../../membership/propose.ts'
+import { incomingOf } from '../../../state/membership/difference.ts'
+import type { RequestFile } from '../../../state/membership/files.ts'
+import { namesOf } from '../../../state/membership/names.ts'
+import { findValidator } from '../../../state/membership/propose.ts'
 import { Failure } from '../../errors.ts'
 import { useTokenOfHome } from '../../home-node.ts'
 import type { Terminal } from '../../terminal.ts'

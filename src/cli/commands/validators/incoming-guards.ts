@@ -1,11 +1,11 @@
 // Compares the guards of incoming validators with those of the present ones. Each node enforces its own, so one validator
 // without them opens the whole network.
 import type { NodeStatus } from '../../../client/index.ts'
-import { isClosedChain } from '../../../home/closed.ts'
-import { incomingOf } from '../../../membership/difference.ts'
-import type { RequestFile } from '../../../membership/files.ts'
-import { nameText } from '../../../membership/names.ts'
-import type { PeerId, Validator } from '../../../types/index.ts'
+import { isClosedChain } from '../../../state/home/closed.ts'
+import { incomingOf } from '../../../state/membership/difference.ts'
+import type { RequestFile } from '../../../state/membership/files.ts'
+import { nameText } from '../../../state/membership/names.ts'
+import type { PeerId, Validator } from '../../../core/types/index.ts'
 import type { OwnNode } from './own-node.ts'
 
 type Guards = NonNullable<NodeStatus['guards']>

@@ -1,9 +1,9 @@
 // Reads the records of `propose --add`. An incoming operator writes its own record, so the proposer chooses the voting power.
 import { existsSync } from 'node:fs'
-import { readSentFile } from '../../../home/sent-json.ts'
-import { checkValidatorRecord } from '../../../home/validator-record.ts'
-import { rotationsOf } from '../../../membership/succession.ts'
-import type { Validator } from '../../../types/index.ts'
+import { readSentFile } from '../../../state/home/sent-json.ts'
+import { checkValidatorRecord } from '../../../state/home/validator-record.ts'
+import { rotationsOf } from '../../../state/membership/succession.ts'
+import type { Validator } from '../../../core/types/index.ts'
 import { UsageError } from '../../errors.ts'
 
 interface Incoming {

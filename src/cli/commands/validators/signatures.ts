@@ -1,15 +1,15 @@
 // Reads signatures from files, finds a home's key in a request, and signs an incoming validator's readiness confirmation.
-import { homePaths } from '../../../home/home-paths.ts'
-import { peerIdOfHome, publicKeysOfSeeds, readVotingKeys } from '../../../home/keys.ts'
-import { isThere, readTextFile } from '../../../home/text.ts'
-import { type SignatureWithSource, readyWindowMs, signReadiness } from '../../../membership/collect.ts'
+import { homePaths } from '../../../state/home/home-paths.ts'
+import { peerIdOfHome, publicKeysOfSeeds, readVotingKeys } from '../../../state/home/keys.ts'
+import { isThere, readTextFile } from '../../../state/home/text.ts'
+import { type SignatureWithSource, readyWindowMs, signReadiness } from '../../../state/membership/collect.ts'
 import {
   isDamagedFile,
   type RequestFile,
   readSignatureFile,
   type SignatureFile,
-} from '../../../membership/files.ts'
-import type { ValidatorIndex } from '../../../types/index.ts'
+} from '../../../state/membership/files.ts'
+import type { ValidatorIndex } from '../../../core/types/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatText, formatTime } from '../../format.ts'
 import { NotYet } from '../../lagging-node.ts'

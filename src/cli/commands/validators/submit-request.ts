@@ -1,8 +1,8 @@
 // `diseq validators ready` and `submit` for a request in a file.
 import { ClientError } from '../../../client/index.ts'
-import { readinessNote } from '../../../membership/collect.ts'
-import { incomingOf } from '../../../membership/difference.ts'
-import { type RequestFile, type SignatureFile, signatureToJson } from '../../../membership/files.ts'
+import { readinessNote } from '../../../state/membership/collect.ts'
+import { incomingOf } from '../../../state/membership/difference.ts'
+import { type RequestFile, type SignatureFile, signatureToJson } from '../../../state/membership/files.ts'
 import { Failure } from '../../errors.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'

@@ -1,6 +1,6 @@
 // Formats the result of proof verification: the proven fact, its signers, height and time.
 import { type SenderVerdict, verifySignedMessage } from '../../../client/index.ts'
-import { senderTrustOf } from '../../../home/senders.ts'
+import { senderTrustOf } from '../../../state/home/senders.ts'
 import {
   asSpans,
   type FinalBlockHeader,
@@ -9,7 +9,7 @@ import {
   type Trust,
 } from '../../../proofs/index.ts'
 import type { ProvenSelection } from '../../../proofs/runs.ts'
-import type { Message } from '../../../types/index.ts'
+import type { Message } from '../../../core/types/index.ts'
 import { formatData, formatNamespace, formatText, formatTime, plural, table } from '../../format.ts'
 import { senderColumns, senderFields, senderRows } from '../../senders.ts'
 

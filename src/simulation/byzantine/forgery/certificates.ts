@@ -1,8 +1,8 @@
 // The ways to turn a genuine certificate into an invalid one. Each differs from a valid certificate in one respect, so
 // that a node which omits that one check accepts it.
-import { encodeCertificate, encodeVoteBody } from '../../../codec/index.ts'
-import { sha256Hex } from '../../../crypto/native/index.ts'
-import type { BlockId, Certificate, CertificateSignature, VoteBody } from '../../../types/index.ts'
+import { encodeCertificate, encodeVoteBody } from '../../../core/codec/index.ts'
+import { sha256Hex } from '../../../core/crypto/native/index.ts'
+import type { BlockId, Certificate, CertificateSignature, VoteBody } from '../../../core/types/index.ts'
 import { equalBytes } from '../../../util/bytes.ts'
 import type { ByzantineTools } from '../../behaviour.ts'
 import { thresholdsOfModel } from '../../checks/context.ts'

@@ -5,9 +5,9 @@ import {
   encodeHeader,
   type FinalBlock,
   makeSet,
-} from '../../../codec/index.ts'
-import { sha256, sha256Hex } from '../../../crypto/native/index.ts'
-import type { BlockId, Certificate, SetLink } from '../../../types/index.ts'
+} from '../../../core/codec/index.ts'
+import { sha256, sha256Hex } from '../../../core/crypto/native/index.ts'
+import type { BlockId, Certificate, SetLink } from '../../../core/types/index.ts'
 import { ownBlock } from '../forged.ts'
 import { forgedCertificate, type Workshop } from './certificates.ts'
 import { forgedBlock } from './frames.ts'

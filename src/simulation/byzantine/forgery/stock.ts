@@ -1,13 +1,13 @@
 // The genuine frames that a forger has seen recently. Their signatures are its material, and other nodes have them in
 // their caches.
-import type { Frame } from '../../../codec/index.ts'
+import type { Frame } from '../../../core/codec/index.ts'
 import type {
   Block,
   Certificate,
   CertificateSignature,
   PoolCommitment,
   Proposal,
-} from '../../../types/index.ts'
+} from '../../../core/types/index.ts'
 
 const keptMax = 200
 

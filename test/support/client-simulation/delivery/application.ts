@@ -1,7 +1,7 @@
 // A program that sends, retries and looks up messages through one `Client`, and records what the client tells it.
 import { abandonSends } from '../../../../src/client/client.ts'
-import { messageIdOf } from '../../../../src/codec/index.ts'
-import { sha256 } from '../../../../src/crypto/native/index.ts'
+import { messageIdOf } from '../../../../src/core/codec/index.ts'
+import { sha256 } from '../../../../src/core/crypto/native/index.ts'
 import {
   Client,
   ClientError,

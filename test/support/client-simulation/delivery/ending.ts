@@ -1,5 +1,5 @@
 // The end of a delivery run, after its faults: the network settles, and every wait must end.
-import { isQuorum } from '../../../../src/quorum/index.ts'
+import { isQuorum } from '../../../../src/core/quorum/index.ts'
 import { Random } from '../../../../src/simulation/world/random.ts'
 import { runAs } from '../clock.ts'
 import { inject } from '../faults.ts'

@@ -1,6 +1,6 @@
 // Derives a delivery scenario from a seed. Faults start and end, and calls are made, around a few shared moments, between
 // which eras may pass. Independent times would seldom let a client meet a node in the second that it takes to catch up.
-import { eraLeadBlocks } from '../../../../src/sequencing/index.ts'
+import { eraLeadBlocks } from '../../../../src/core/sequencing/index.ts'
 import type { PlannedChange } from '../../../../src/simulation/scenario.ts'
 import { Random } from '../../../../src/simulation/world/random.ts'
 import { startMs } from '../generate.ts'

@@ -1,8 +1,8 @@
 // What `diseq backup` and `diseq restore` do to a simulated node's home.
 import type { SimulatedNode } from '../../../../src/simulation/node.ts'
 import { type DiskImage, emptyImage } from '../../../../src/simulation/world/disk.ts'
-import { allOf, metaKeys } from '../../../../src/storage/index.ts'
-import type { Checkpoint } from '../../../../src/types/index.ts'
+import { allOf, metaKeys } from '../../../../src/state/storage/index.ts'
+import type { Checkpoint } from '../../../../src/core/types/index.ts'
 
 export interface Backup {
   readonly database: DiskImage

@@ -1,5 +1,5 @@
 // Records what each node was asked and what it could know then. The promises to an application depend on both.
-import type { ApiPorts } from '../../../../src/api/index.ts'
+import type { ApiPorts } from '../../../../src/node/api/index.ts'
 import type { SimulatedNode } from '../../../../src/simulation/node.ts'
 import type { Chain } from '../chain.ts'
 import type { Context } from '../history.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { cometbftChanges } from '../../../../bench/compare/cometbft.ts'
 import { finalOf, submitResultOf, txOf } from '../../../../bench/compare/cometbft-target.ts'
 import { changeToml } from '../../../../bench/compare/toml.ts'
-import { randomWorkload } from '../../../../src/load/index.ts'
+import { randomWorkload } from '../../../../src/cli/load/index.ts'
 
 for (const sizeBytes of [8, 17, 18, 200]) {
   test(`a message of ${sizeBytes} bytes is a transaction that the application takes, and is known again by it`, () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdArguments, finalOf, writeOf } from '../../../../bench/compare/etcd.ts'
-import { randomWorkload } from '../../../../src/load/index.ts'
+import { randomWorkload } from '../../../../src/cli/load/index.ts'
 
 interface Put {
   readonly key: string

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { Accounts } from '../../../../src/accounts/index.ts'
+import { Accounts } from '../../../../src/state/accounts/index.ts'
 import { Client } from '../../../../src/client/index.ts'
 import { consume } from '../../../../src/client/consumer/index.ts'
 import { verifySelection } from '../../../../src/proofs/runs.ts'

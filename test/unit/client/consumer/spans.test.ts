@@ -1,7 +1,7 @@
 // The consumer and the light client on a chain that switches to protocol 4.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { sha256, verifySignature } from '../../../../src/crypto/native/index.ts'
+import { sha256, verifySignature } from '../../../../src/core/crypto/native/index.ts'
 import { consume, LightClient, trustCheckpoint, trustGenesis } from '../../../../src/client/consumer/index.ts'
 import { SpanChain } from '../../../support/chains/span-chain.ts'
 import { spanHistory, without } from '../../../support/vectors/span-vectors.ts'

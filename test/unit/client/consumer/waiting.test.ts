@@ -1,7 +1,7 @@
 // What a reader does while a node holds its request.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { callContextOf, forNode } from '../../../../src/client/core/options.ts'
+import { callContextOf, forNode } from '../../../../src/client/transport/options.ts'
 import { Contact } from '../../../../src/client/consumer/contact.ts'
 import { withHoldSlot } from '../../../../src/client/consumer/hold-slots.ts'
 import { waitFor } from '../../../support/wait.ts'

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import type { Entry } from '../../../../src/client/connect/index.ts'
 import { ClientError } from '../../../../src/client/index.ts'
 import { hashOfKey } from '../../../../src/client/sqlite/keys.ts'
-import { encodeKeyedContent } from '../../../../src/codec/index.ts'
+import { encodeKeyedContent } from '../../../../src/core/codec/index.ts'
 import type { ModelLog } from '../../../support/model-log.ts'
 import {
   aFile,

@@ -5,7 +5,7 @@ import { SimulatedDisk } from '../../../../src/simulation/world/disk.ts'
 import { Random } from '../../../../src/simulation/world/random.ts'
 import { SimulatedRecordFile } from '../../../../src/simulation/world/record-disk.ts'
 import { Scheduler } from '../../../../src/simulation/world/scheduler.ts'
-import { nextPageId } from '../../../../src/trie/index.ts'
+import { nextPageId } from '../../../../src/core/trie/index.ts'
 import { pieceOf, somePages } from '../../../contract/page-log.ts'
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text))

@@ -6,8 +6,8 @@ import { SimulatedDisk } from '../../../../src/simulation/world/disk.ts'
 import { Hardware } from '../../../../src/simulation/world/hardware.ts'
 import { Random } from '../../../../src/simulation/world/random.ts'
 import { Scheduler } from '../../../../src/simulation/world/scheduler.ts'
-import { poolBatchKey } from '../../../../src/storage/index.ts'
-import type { BatchId } from '../../../../src/types/index.ts'
+import { poolBatchKey } from '../../../../src/state/storage/index.ts'
+import type { BatchId } from '../../../../src/core/types/index.ts'
 
 type Transfer = readonly [atMs: number, connection: string, sizeBytes: number]
 

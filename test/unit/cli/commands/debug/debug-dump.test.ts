@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { makeDump } from '../../../../../src/cli/commands/debug/debug-dump.ts'
-import { peerIdOfHome, writeKeys } from '../../../../../src/home/keys.ts'
+import { peerIdOfHome, writeKeys } from '../../../../../src/state/home/keys.ts'
 import { defer, tempDir } from '../../../../support/scope.ts'
 import { keysOf } from '../../../../support/set-changes.ts'
 

@@ -1,0 +1,116 @@
+// Builds a database from a backup's, which stays as it is.
+import {
+  closeSync,
+  createReadStream,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  type Stats,
+} from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import {
+  type CopyProgress,
+  copyFile,
+  databaseFolders,
+  filesOfCopy,
+  isDamage,
+  prepareRestored,
+  sharedName,
+  shareFile,
+  unsharedName,
+} from '../../storage/index.ts'
+import { openToRead } from '../../storage/owner-reads.ts'
+import { syncDirectory } from '../../storage/whole-file.ts'
+import type { Genesis } from '../../../core/types/index.ts'
+import { errorMessage } from '../../../util/errors.ts'
+import { give, type Owner } from '../owner.ts'
+import { type Contents, contentsIn, incomplete, listName } from './contents.ts'
+
+export interface Restoring {
+  readonly directory: string
+  readonly home: string
+  /** The accounts file that the node's service names in a variable, which overrides the home's settings. */
+  readonly accountsFile?: string | undefined
+  /** The peers that the service's restored variables admit. */
+  readonly listedPeers?: readonly string[]
+  /** Whether root will write an accounts file in /etc/diseq, so that the home needs no copy. */
+  readonly leavesSharedAccounts?: boolean
+  readonly contents: Contents
+  readonly genesis: Genesis
+  readonly owner: Owner | undefined
+  readonly onProgress: (progress: CopyProgress) => void
+}
+
+/** Checks that every file is there with its size, before hours of copying. @throws HomeError */
+export async function requireAllFiles(directory: string): Promise<void> {
+  // A backup from another operator must not lead to files elsewhere on this machine.
+  for (const folder of databaseFolders)
+    if (lstatSync(join(directory, 'database', folder), { throwIfNoEntry: false })?.isDirectory() === false)
+      throw incomplete(directory, `database/${folder} is not a directory`)
+  for await (const _ of listedFiles(directory));
+}
+
+/** Verifies as much as a node does at any start, and leaves the rest to the node's checksums and its scrub.
+ *  @returns the database's signing number. @throws HomeError, StorageError or the system error.
+ *  @param to an empty directory. */
+export async function restoreDatabase(restoring: Restoring, to: string): Promise<number> {
+  const { directory, contents, genesis, owner, onProgress } = restoring
+  const { height = 0, fileCount: totalFiles = 0 } = contents.database ?? {}
+  try {
+    for (const folder of databaseFolders) mkdirSync(join(to, folder), { recursive: true, mode: 0o700 })
+    let doneFiles = 0
+    for await (const { name, path, stats } of listedFiles(directory)) {
+      onProgress({ doneFiles: doneFiles++, totalFiles })
+      const descriptor = openSync(path, 'r')
+      try {
+        if (sharedName.test(name) && mayLink(stats, owner)) shareFile(descriptor, join(to, name), [path])
+        else copyFile(descriptor, join(to, name))
+        // A copy is synced, but a linked file may be in memory only, because neither restic nor cp syncs what it writes.
+        if (fstatSync(descriptor).nlink > stats.nlink) fsyncSync(descriptor)
+      } finally {
+        closeSync(descriptor)
+      }
+    }
+    if (contentsIn(directory)?.time !== contents.time)
+      throw incomplete(directory, 'a new backup has replaced it meanwhile')
+    const number = await prepareRestored(to, { genesis, height, isOwn: contents.source !== undefined })
+    if (owner !== undefined) for (const name of filesOfCopy(to)) give(join(to, name), owner)
+    for (const folder of databaseFolders.toReversed()) {
+      give(join(to, folder), owner)
+      await syncDirectory(join(to, folder))
+    }
+    return number
+  } catch (error) {
+    throw isDamage(error) ? incomplete(directory, errorMessage(error)) : error
+  }
+}
+
+/** A link shares its owner and permissions with the file's other names, one of which may be another node's. */
+function mayLink({ uid, mode, nlink }: Stats, owner: Owner | undefined): boolean {
+  const isOwned = uid === (owner?.uid ?? process.geteuid?.() ?? uid)
+  return (mode & 0o600) === 0o600 && (isOwned || (owner !== undefined && nlink === 1))
+}
+
+export async function* listedFiles(
+  directory: string,
+): AsyncGenerator<{ name: string; path: string; stats: Stats }, void> {
+  const input = createReadStream('', { fd: openToRead(join(directory, listName)) })
+  try {
+    for await (const line of createInterface({ input })) {
+      const [name = '', size] = line.split(' ')
+      if (!sharedName.test(name) && !unsharedName.test(name))
+        throw incomplete(directory, `${name} is not a file of a database`)
+      const path = join(directory, 'database', name)
+      const stats = lstatSync(path, { throwIfNoEntry: false })
+      if (stats?.isFile() !== true) throw incomplete(directory, `database/${name} is missing`)
+      if (stats.size !== Number(size))
+        throw incomplete(directory, `database/${name} has ${stats.size} bytes instead of ${size}`)
+      yield { name, path, stats }
+    }
+  } finally {
+    input.destroy()
+  }
+}
