@@ -4,7 +4,13 @@
 // Exit code 0: every check passed; 1: one failed; 2: wrong usage; 4: none failed, but the run was too short for some.
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { DiseqTarget, randomWorkload, runStage, type StageFigures, type Target } from '../src/cli/load/index.ts'
+import {
+  DiseqTarget,
+  randomWorkload,
+  runStage,
+  type StageFigures,
+  type Target,
+} from '../src/cli/load/index.ts'
 import { type HeapSample, judgeHeap, sampleHeap, warmUpBlocks } from '../test/hostile/live-heap.ts'
 import { describeVerdict, exitCodeOf, type Verdict } from '../test/hostile/verdict.ts'
 import { Watch } from '../test/hostile/watch.ts'

@@ -17,14 +17,27 @@ import {
   peerIdOf,
   setOfGenesis,
 } from '../src/core/codec/index.ts'
-import { createSigner, publicKeyOf, sha256, sha256Hex, signingInput } from '../src/core/crypto/native/index.ts'
+import {
+  createSigner,
+  publicKeyOf,
+  sha256,
+  sha256Hex,
+  signingInput,
+} from '../src/core/crypto/native/index.ts'
 import { Counters } from '../src/node/network/counters.ts'
 import { Admission, type Channel } from '../src/node/network/frames/admission.ts'
 import { encodeBundle } from '../src/node/network/frames/bundles.ts'
 import { PeerScores } from '../src/node/network/peers/peer-scores.ts'
 import { defaultSettings } from '../src/node/network/ports.ts'
 import { checkReservedMessage, messageOfEvidence, messageOfSetChange } from '../src/core/sequencing/index.ts'
-import type { BatchId, Evidence, Message, PeerId, PoolCommitment, VrfPublicKey } from '../src/core/types/index.ts'
+import type {
+  BatchId,
+  Evidence,
+  Message,
+  PeerId,
+  PoolCommitment,
+  VrfPublicKey,
+} from '../src/core/types/index.ts'
 import { FakeNode } from '../test/support/api-node.ts'
 import { blobNamespace, blobOf } from '../test/support/blob-client.ts'
 import { fixedSets } from '../test/support/fixed-sets.ts'

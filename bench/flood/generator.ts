@@ -6,7 +6,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { TopicValidatorResult } from '@libp2p/gossipsub'
 import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { decodeFinalBlock, decodingLimits, encodeBlocksRequest, encodeFrame } from '../../src/core/codec/index.ts'
+import {
+  decodeFinalBlock,
+  decodingLimits,
+  encodeBlocksRequest,
+  encodeFrame,
+} from '../../src/core/codec/index.ts'
 import { sha256, sha256OfAll } from '../../src/core/crypto/native/index.ts'
 import { gossipChannels, topicOf } from '../../src/node/network/frames/topics.ts'
 import { gossipOptions } from '../../src/node/network/gossip/gossip-options.ts'

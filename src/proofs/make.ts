@@ -19,7 +19,15 @@ import {
 } from '../core/sequencing/roots.ts'
 import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../core/sequencing/spans.ts'
 import type { AbsenceProof, MerkleProof } from '../core/trie/verify.ts'
-import type { Finalization, Hash, Header, Height, SequencedMessage, SetLink, TimeMs } from '../core/types/index.ts'
+import type {
+  Finalization,
+  Hash,
+  Header,
+  Height,
+  SequencedMessage,
+  SetLink,
+  TimeMs,
+} from '../core/types/index.ts'
 import { mapInSteps, type Steps } from '../util/steps.ts'
 import {
   type FinalHeaderJson,

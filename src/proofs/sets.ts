@@ -1,6 +1,13 @@
 // Light-client verification of validator set changes, each proven by the preceding set, and checkpoints as an
 // alternative root of trust.
-import { bytesToHex, decodeSet, maxSetBytes, maxSetLinks, setOfGenesis, toBase64 } from '../core/codec/index.ts'
+import {
+  bytesToHex,
+  decodeSet,
+  maxSetBytes,
+  maxSetLinks,
+  setOfGenesis,
+  toBase64,
+} from '../core/codec/index.ts'
 import type { BlockId, Hash, ValidatorSet } from '../core/types/index.ts'
 import { hasNextSet } from './anchor.ts'
 import { finalised, readHeader } from './final-header.ts'

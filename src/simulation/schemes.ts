@@ -1,7 +1,13 @@
 // Fast stand-ins for the signature scheme and the VRF: keyed hashes at 1% of the cost. Anyone with the public key
 // could forge them, but no simulated node does. One seed in ten uses the real schemes.
 import { hash } from 'node:crypto'
-import { createSigner, createVrfProver, publicKeyOf, sha256, vrfPublicKeyOf } from '../core/crypto/native/index.ts'
+import {
+  createSigner,
+  createVrfProver,
+  publicKeyOf,
+  sha256,
+  vrfPublicKeyOf,
+} from '../core/crypto/native/index.ts'
 import { nativeSchemes, type Schemes } from '../node/replica/index.ts'
 import type { PublicKey, VrfPublicKey } from '../core/types/index.ts'
 

@@ -3,7 +3,14 @@
 import { encodeReadyBody, encodeSetRequest } from '../core/codec/index.ts'
 import { sha256Hex, signingInput } from '../core/crypto/native/index.ts'
 import { eraStart, messageOfSetChange } from '../core/sequencing/index.ts'
-import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../core/types/index.ts'
+import type {
+  Hash,
+  Message,
+  SetChange,
+  SetRequest,
+  SetSignatureKind,
+  ValidatorSet,
+} from '../core/types/index.ts'
 import { validatorsOf } from './genesis.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'

@@ -1,7 +1,13 @@
 // Validators whose pools are full, each with other batches, must still agree on some (protocol 3.10 and K5).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { decodeBatch, encodeBatchBody, encodeFrame, releaseOf, trailerOf } from '../../src/core/codec/index.ts'
+import {
+  decodeBatch,
+  encodeBatchBody,
+  encodeFrame,
+  releaseOf,
+  trailerOf,
+} from '../../src/core/codec/index.ts'
 import { sha256, signingInput } from '../../src/core/crypto/native/index.ts'
 import { ChainReplica } from '../../src/node/replica/index.ts'
 import type { MakeBehaviour } from '../../src/simulation/behaviour.ts'

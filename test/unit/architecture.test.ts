@@ -28,7 +28,8 @@ const layers = { 'node/replica': levelsOf('files'), client: levelsOf("the client
 const openModules = new Set(['util', 'state/home', 'state/membership', 'node/check', 'node/process'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  'node/api': /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
+  'node/api':
+    /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|client-address|compact-request|idle-time|node-views|page-guard|pieces|staleness|waiting)\.ts$/,
   client:
     /^(client|writing\/options|transport\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|period-end|read-client|stream-options)|signing\/.*|verifying\/(block-details|fetch-proof|known-sets)|(connect|consumer|sqlite)\/index|connect\/files|consumer\/(content|cursor|delivery|heights|options|pages|until|whole-blocks))\.ts$/,
   'client/sealed': /^(announcement|bidding|scheme|seal|tally)\.ts$/,
@@ -83,7 +84,7 @@ test('every module is in the table', () => {
 
 test('each folder of src/ imports only those above it on the map', () => {
   const map = readFileSync(join(source, 'README.md'), 'utf8')
-  const folders = [...map.matchAll(/^\| `([\w.]+)\/?` \|/gm)].map(([, folder = '']) => folder)
+  const folders = [...map.matchAll(/^\| `([\w.]+)\/?` +\|/gm)].map(([, folder = '']) => folder)
   assert.deepEqual([...folders, 'README.md'].sort(), readdirSync(source).sort())
   const levelOf = (path: string) => folders.indexOf(path.split('/')[0] ?? '')
   const wrong = imports.filter(({ from, target }) => target !== undefined && levelOf(target) > levelOf(from))

@@ -30,7 +30,8 @@ test('every file that deletes or overwrites stored data has a row in deletions.m
 
 test('code that handles a home does not use existsSync, which takes an I/O error for absence', () => {
   const users = sources.filter(
-    ({ file, code }) => /^(state\/(storage|home)|node\/(process|check))\//.test(file) && /\bexistsSync\b/.test(code),
+    ({ file, code }) =>
+      /^(state\/(storage|home)|node\/(process|check))\//.test(file) && /\bexistsSync\b/.test(code),
   )
   // In these, a wrong answer costs no data.
   const harmless = [
@@ -55,7 +56,8 @@ test('a running node leaves its writes to the thread pool, because a frozen file
     /\b(write|writeFile|appendFile|replaceFile|makeFolder|mkdir|rm|unlink|rename|f?truncate|fsync|fdatasync)Sync\(/
   const users = sources.filter(
     ({ file, code }) =>
-      !/^(cli|state\/home|node\/check|client\/testing|state\/storage\/backup)\//.test(file) && blocking.test(code),
+      !/^(cli|state\/home|node\/check|client\/testing|state\/storage\/backup)\//.test(file) &&
+      blocking.test(code),
   )
   // These write only while a process starts or stops, or define the calls for commands.
   assert.deepEqual(users.map(({ file }) => file).sort(), [

@@ -5,7 +5,13 @@ import { callContextOf, clientOptionNames } from '../transport/options.ts'
 import { withSignal } from '../transport/retries.ts'
 import { type AttestersReply, type Cancellable, ClientError, type ClientOptions } from '../index.ts'
 import { type AttestersPage, readAttesters } from '../reading/attesting.ts'
-import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../../core/codec/index.ts'
+import {
+  type Attester,
+  type AttesterList,
+  bytesToHex,
+  type Decoded,
+  hexToBytes,
+} from '../../core/codec/index.ts'
 import { ethereumSignerOf } from '../../core/crypto/portable/ethereum.ts'
 import { type BytesLike, decodeAttesters } from './arguments.ts'
 import { joinBytes } from './calldata.ts'

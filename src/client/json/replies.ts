@@ -1,6 +1,13 @@
 // Types and JSON conversions for a node's responses (as specified in its /openapi.json).
 import { fromBase64 } from '../../core/codec/index.ts'
-import type { BlockId, BlockMessage, Hash, MessageId, MessageJson, PoolReply } from '../../core/types/index.ts'
+import type {
+  BlockId,
+  BlockMessage,
+  Hash,
+  MessageId,
+  MessageJson,
+  PoolReply,
+} from '../../core/types/index.ts'
 
 export type {
   BlockMessage,

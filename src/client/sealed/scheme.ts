@@ -22,7 +22,14 @@ import {
 import { signingInput } from '../../core/crypto/domain.ts'
 import { publicKeyOf, sign } from '../../core/crypto/portable/index.ts'
 import { type Thresholds, thresholdsOf } from '../../core/quorum/index.ts'
-import type { FaultModel, Message, MessageId, PublicKey, TimeMs, ValidatorSet } from '../../core/types/index.ts'
+import type {
+  FaultModel,
+  Message,
+  MessageId,
+  PublicKey,
+  TimeMs,
+  ValidatorSet,
+} from '../../core/types/index.ts'
 import { shareAt, xor } from './shamir.ts'
 
 /** The X25519 function of RFC 7748: a 32-byte scalar times a 32-byte u-coordinate. */

@@ -1,6 +1,13 @@
 // Handles a node's refusal of a write (protocol CL9). The entries are paused, sent in smaller requests, or offered to another
 // node. Only a call whose messages no request can have stored fails here.
-import { Busy, type ClientError, isInvalid, OverQuota, TooOldToResend, withOutcome } from '../transport/errors.ts'
+import {
+  Busy,
+  type ClientError,
+  isInvalid,
+  OverQuota,
+  TooOldToResend,
+  withOutcome,
+} from '../transport/errors.ts'
 import type { OneNode } from '../transport/options.ts'
 import type { Entry, Part } from './entry.ts'
 import type { Link } from './link.ts'

@@ -4,7 +4,13 @@
 // its page by it.
 
 import type { Admission, Caller, Denial, QuotaRefusal } from '../../state/accounts/index.ts'
-import type { Attestation, BindingsAndLists, NamespaceRange, RangeQuery, SignedList } from '../../core/codec/index.ts'
+import type {
+  Attestation,
+  BindingsAndLists,
+  NamespaceRange,
+  RangeQuery,
+  SignedList,
+} from '../../core/codec/index.ts'
 import type { Selection } from '../../proofs/selection.ts'
 import type {
   AttestedJson,

@@ -16,7 +16,12 @@ import {
   createSignedVerifier,
 } from '../replica/index.ts'
 import { conflictOf, type VerifySigned } from '../../core/sequencing/index.ts'
-import { type ChainStore, type KeyValueStore, readPieces, type StoredPieces } from '../../state/storage/index.ts'
+import {
+  type ChainStore,
+  type KeyValueStore,
+  readPieces,
+  type StoredPieces,
+} from '../../state/storage/index.ts'
 import type { LocalStateTrie } from '../../core/trie/index.ts'
 import type { Batch, BatchId, Genesis, Height } from '../../core/types/index.ts'
 

@@ -12,7 +12,13 @@ import {
   type FinalBlock,
 } from '../../core/codec/index.ts'
 import { leaderOf } from '../../core/consensus/index.ts'
-import { type SigningKind, sha256, sha256Hex, signingInput, vrfInput } from '../../core/crypto/native/index.ts'
+import {
+  type SigningKind,
+  sha256,
+  sha256Hex,
+  signingInput,
+  vrfInput,
+} from '../../core/crypto/native/index.ts'
 import { BlockExecution, type ChainReplica } from '../../node/replica/index.ts'
 import { messageOfSetChange } from '../../core/sequencing/index.ts'
 import type { Batch, BatchId, Hash, Message, SetPlan, ValidatorSet } from '../../core/types/index.ts'

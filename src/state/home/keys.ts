@@ -3,7 +3,13 @@ import { randomBytes } from 'node:crypto'
 import { rmSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { peerIdOf } from '../../core/codec/index.ts'
-import { fromHex, publicKeyOf, toHex, vrfPublicKeyOf, vrfSeedFromVotingSeed } from '../../core/crypto/native/index.ts'
+import {
+  fromHex,
+  publicKeyOf,
+  toHex,
+  vrfPublicKeyOf,
+  vrfSeedFromVotingSeed,
+} from '../../core/crypto/native/index.ts'
 import {
   behindLinks,
   exists,

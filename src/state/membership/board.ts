@@ -1,10 +1,22 @@
 // Tracks the change requests that are published on the chain. Each signature is an ordinary message that repeats its request,
 // so it needs no other message, and a request exists only through its validators' approvals. Anyone may write to the
 // namespace, so everything else in it is junk.
-import { decodeRequestHead, decodeSetRequest, decodeSignedRequest, encodeSetChange } from '../../core/codec/index.ts'
+import {
+  decodeRequestHead,
+  decodeSetRequest,
+  decodeSignedRequest,
+  encodeSetChange,
+} from '../../core/codec/index.ts'
 import { sha256Hex } from '../../core/crypto/native/index.ts'
 import { takesRequests } from '../../core/sequencing/index.ts'
-import type { Genesis, Hash, SetApproval, SetReady, ValidatorIndex, ValidatorSet } from '../../core/types/index.ts'
+import type {
+  Genesis,
+  Hash,
+  SetApproval,
+  SetReady,
+  ValidatorIndex,
+  ValidatorSet,
+} from '../../core/types/index.ts'
 import { isSignedBy } from './collect.ts'
 import { isApplied, whyInvalid } from './current-set.ts'
 import type { RequestFile, SignatureFile } from './files.ts'

@@ -1,5 +1,9 @@
 // The format of attesters.json, which a node keeps (node/process/attester-file.ts) and a backup verifies.
-import { type BindingsAndLists, decodeBindingsAndLists, encodeBindingsAndLists } from '../../core/codec/index.ts'
+import {
+  type BindingsAndLists,
+  decodeBindingsAndLists,
+  encodeBindingsAndLists,
+} from '../../core/codec/index.ts'
 import { sha256Hex } from '../../core/crypto/native/index.ts'
 import type { Hash } from '../../core/types/index.ts'
 

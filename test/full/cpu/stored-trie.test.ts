@@ -16,7 +16,13 @@ import type { PageRef } from '../../../src/core/trie/page.ts'
 import { pageCostBytes } from '../../../src/core/trie/pages.ts'
 import { fc } from '../../support/fast-check.ts'
 import { insertLeaves } from '../../support/trie.ts'
-import { eagerRule, MemorySource, MemoryTrie, sha256, someMessages } from '../../unit/core/trie/memory-trie.ts'
+import {
+  eagerRule,
+  MemorySource,
+  MemoryTrie,
+  sha256,
+  someMessages,
+} from '../../unit/core/trie/memory-trie.ts'
 
 /** Pages that the store's checkpoint leads to, after checking that all are sound. */
 function auditedPages(source: MemorySource, whole: MemoryTrie): Set<number> {

@@ -3,7 +3,13 @@
 import { networkOf } from '../../../src/node/check/check-chain.ts'
 import { encodeCertificate, encodeHeader } from '../../../src/core/codec/index.ts'
 import { sha256Hex } from '../../../src/core/crypto/native/index.ts'
-import { EraJoin, OtherHistory, readServedFacts, SourceEnded, withDisk } from '../../../src/node/replica/index.ts'
+import {
+  EraJoin,
+  OtherHistory,
+  readServedFacts,
+  SourceEnded,
+  withDisk,
+} from '../../../src/node/replica/index.ts'
 import { ChainTrust } from '../../../src/node/replica/trust/chain-trust.ts'
 import { keptFrom } from '../../../src/core/sequencing/index.ts'
 import { checked } from '../../../src/state/storage/checked-store.ts'

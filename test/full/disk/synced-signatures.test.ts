@@ -5,7 +5,11 @@ import { once } from 'node:events'
 import { realpathSync } from 'node:fs'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { encodePoolCommitmentBody, encodeVoteBody, type VerifiedFrame } from '../../../src/core/codec/index.ts'
+import {
+  encodePoolCommitmentBody,
+  encodeVoteBody,
+  type VerifiedFrame,
+} from '../../../src/core/codec/index.ts'
 import { homePaths } from '../../../src/state/home/home.ts'
 import { readKeys } from '../../../src/state/home/keys.ts'
 import type { MethodCall } from '../../../src/node/signer/methods.ts'

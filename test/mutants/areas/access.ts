@@ -14,7 +14,11 @@ export default [
   },
   {
     name: 'refused-tokens-flood-log',
-    patch: { file: 'node/process/accounts/token-log.ts', from: ' || current.logged.size >= linesMax', to: '' },
+    patch: {
+      file: 'node/process/accounts/token-log.ts',
+      from: ' || current.logged.size >= linesMax',
+      to: '',
+    },
     killedBy: 'a flood of invented tokens',
   },
   {

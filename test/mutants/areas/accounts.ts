@@ -18,7 +18,11 @@ export default [
   },
   {
     name: 'stale-mount-unnoticed',
-    patch: { file: 'node/process/settings/file-watch.ts', from: 'statsOf(this.#path)?.nlink !== 0', to: 'true' },
+    patch: {
+      file: 'node/process/settings/file-watch.ts',
+      from: 'statsOf(this.#path)?.nlink !== 0',
+      to: 'true',
+    },
     killedBy: 'a file without links is stale',
   },
   {
@@ -82,7 +86,11 @@ export default [
   },
   {
     name: 'earlier-release-reported-open',
-    patch: { file: 'node/process/health/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
+    patch: {
+      file: 'node/process/health/permissions-view.ts',
+      from: 'hasAccounts === false',
+      to: '!hasAccounts',
+    },
     killedBy: 'only validators that say that they have no accounts',
   },
   {
@@ -232,7 +240,11 @@ export default [
   },
   {
     name: 'debt-unbounded',
-    patch: { file: 'state/accounts/account.ts', from: 'return burstBytes + bytesPerDay', to: 'return Infinity' },
+    patch: {
+      file: 'state/accounts/account.ts',
+      from: 'return burstBytes + bytesPerDay',
+      to: 'return Infinity',
+    },
     killedBy: 'a write leaves a debt of at most',
   },
   {
@@ -251,7 +263,11 @@ export default [
   },
   {
     name: 'restart-forgives-debt',
-    patch: { file: 'node/process/accounts/balance-file.ts', from: 'Math.max(0, nowMs - time)', to: 'Infinity' },
+    patch: {
+      file: 'node/process/accounts/balance-file.ts',
+      from: 'Math.max(0, nowMs - time)',
+      to: 'Infinity',
+    },
     killedBy: 'a restart keeps a debt',
   },
   {

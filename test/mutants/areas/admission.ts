@@ -55,7 +55,11 @@ export default [
   },
   {
     name: 'light-users-wait-for-debts',
-    patch: { file: 'node/network/peers/fair-budget.ts', from: 'return credit >= cost &&', to: 'return false &&' },
+    patch: {
+      file: 'node/network/peers/fair-budget.ts',
+      from: 'return credit >= cost &&',
+      to: 'return false &&',
+    },
     killedBy: 'a light user does not wait for the debts',
   },
   {
@@ -112,7 +116,11 @@ export default [
   },
   {
     name: 'flood-ignores-validators-clients',
-    patch: { file: 'node/network/frames/batch-budget.ts', from: 'this.#validatorsBatchMs = this.#now()', to: '' },
+    patch: {
+      file: 'node/network/frames/batch-budget.ts',
+      from: 'this.#validatorsBatchMs = this.#now()',
+      to: '',
+    },
     killedBy: 'untrusted peers add a fixed rate',
   },
   {
@@ -131,7 +139,11 @@ export default [
   },
   {
     name: 'unknown-fields-skipped-at-once',
-    patch: { file: 'node/api/strict-json.ts', from: 'this.#skippedCount % skippedPerStep === 0', to: 'false' },
+    patch: {
+      file: 'node/api/strict-json.ts',
+      from: 'this.#skippedCount % skippedPerStep === 0',
+      to: 'false',
+    },
     killedBy: 'skips unknown values in steps',
   },
   {

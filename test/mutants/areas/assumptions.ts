@@ -105,7 +105,11 @@ export default [
   },
   {
     name: 'inherited-record-not-synced',
-    patch: { file: 'state/storage/signing/signing-record.ts', from: 'options.file.sync?.()', to: 'undefined' },
+    patch: {
+      file: 'state/storage/signing/signing-record.ts',
+      from: 'options.file.sync?.()',
+      to: 'undefined',
+    },
     killedBy: 'is synced when a record is opened',
   },
   {

@@ -13,7 +13,11 @@ export default [
   },
   {
     name: 'signs-former-validators',
-    patch: { file: 'node/replica/attesting/list-keeper.ts', from: ' || !this.#namesNewest({ height })', to: '' },
+    patch: {
+      file: 'node/replica/attesting/list-keeper.ts',
+      from: ' || !this.#namesNewest({ height })',
+      to: '',
+    },
     killedBy: 'EA5: lists are signed',
   },
   {
@@ -59,7 +63,11 @@ export default [
   },
   {
     name: 'leaves-after-one-keeper',
-    patch: { file: 'node/replica/attesting/handover.ts', from: 'power > thresholds.faultyMax', to: 'power > 0' },
+    patch: {
+      file: 'node/replica/attesting/handover.ts',
+      from: 'power > thresholds.faultyMax',
+      to: 'power > 0',
+    },
     killedBy: 'EA8: an outgoing validator stays',
   },
   {

@@ -61,7 +61,11 @@ export default [
   },
   {
     name: 'backup-misses-a-value-file',
-    patch: { file: 'state/storage/backup/database-copy.ts', from: 'mayHaveMissed(before, after) || ', to: '' },
+    patch: {
+      file: 'state/storage/backup/database-copy.ts',
+      from: 'mayHaveMissed(before, after) || ',
+      to: '',
+    },
     killedBy: 'takes another round if a value file came and went unseen',
   },
   {
@@ -85,12 +89,20 @@ export default [
   },
   {
     name: 'backup-trusts-name-and-size',
-    patch: { file: 'state/home/backup/backup-database.ts', from: '!verified.has(line)', to: 'verified.size === 0' },
+    patch: {
+      file: 'state/home/backup/backup-database.ts',
+      from: '!verified.has(line)',
+      to: 'verified.size === 0',
+    },
     killedBy: 'a damaged, truncated or missing file replaces no backup',
   },
   {
     name: 'backup-misses-the-last-value-file',
-    patch: { file: 'state/storage/backup/verify-copy.ts', from: '[...ranges, listsFrom(next)]', to: 'ranges' },
+    patch: {
+      file: 'state/storage/backup/verify-copy.ts',
+      from: '[...ranges, listsFrom(next)]',
+      to: 'ranges',
+    },
     killedBy: 'a damaged, truncated or missing file replaces no backup',
   },
   {
@@ -115,12 +127,20 @@ export default [
   },
   {
     name: 'backup-leaves-no-reserve',
-    patch: { file: 'state/storage/backup/room.ts', from: 'sizeBytes + this.#reserveBytes <=', to: 'sizeBytes <=' },
+    patch: {
+      file: 'state/storage/backup/room.ts',
+      from: 'sizeBytes + this.#reserveBytes <=',
+      to: 'sizeBytes <=',
+    },
     killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
   },
   {
     name: 'failed-backup-keeps-its-draft',
-    patch: { file: 'state/home/backup/destination.ts', from: '[old, draft, released]', to: '[old, released]' },
+    patch: {
+      file: 'state/home/backup/destination.ts',
+      from: '[old, draft, released]',
+      to: '[old, released]',
+    },
     killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
   },
 ] satisfies Mutant[]

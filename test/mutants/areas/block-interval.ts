@@ -13,7 +13,11 @@ export default [
   },
   {
     name: 'rest-with-full-block',
-    patch: { file: 'node/replica/pool/block-rest.ts', from: '2 * bytes >= limits.maxBlockBytes', to: 'false' },
+    patch: {
+      file: 'node/replica/pool/block-rest.ts',
+      from: '2 * bytes >= limits.maxBlockBytes',
+      to: 'false',
+    },
     killedBy: 'a block that is full does not wait for the block interval',
   },
   {
@@ -23,7 +27,11 @@ export default [
   },
   {
     name: 'rest-ends-without-the-log',
-    patch: { file: 'node/replica/pool/block-rest.ts', from: 'rest.hasVoted || this.delaysHeight', to: 'false' },
+    patch: {
+      file: 'node/replica/pool/block-rest.ts',
+      from: 'rest.hasVoted || this.delaysHeight',
+      to: 'false',
+    },
     killedBy: 'a message that a sole validator logs during a rest is in the next block',
   },
   {
@@ -33,7 +41,11 @@ export default [
   },
   {
     name: 'rest-undercut',
-    patch: { file: 'node/replica/pool/block-rest.ts', from: 'missed - tolerated', to: 'missed - tolerated / 4' },
+    patch: {
+      file: 'node/replica/pool/block-rest.ts',
+      from: 'missed - tolerated',
+      to: 'missed - tolerated / 4',
+    },
     killedBy: 'do not undercut the block interval',
   },
   {

@@ -13,7 +13,11 @@ export default [
   },
   {
     name: 'restored-node-confirms-itself',
-    patch: { file: 'node/network/peers/confirmation.ts', from: ' && handler.status().holding.height > 0', to: '' },
+    patch: {
+      file: 'node/network/peers/confirmation.ts',
+      from: ' && handler.status().holding.height > 0',
+      to: '',
+    },
     killedBy: 'two restored validators and a removed one',
   },
   {
@@ -65,7 +69,11 @@ export default [
   },
   {
     name: 'restored-node-refuses-successors',
-    patch: { file: 'node/network/peers/access.ts', from: 'if (this.#mayBeSuccessor(peer)) return true', to: '' },
+    patch: {
+      file: 'node/network/peers/access.ts',
+      from: 'if (this.#mayBeSuccessor(peer)) return true',
+      to: '',
+    },
     killedBy: 'a restored founder finds the validators',
   },
   {
@@ -79,7 +87,11 @@ export default [
   },
   {
     name: 'former-validator-writes-batches',
-    patch: { file: 'node/network/frames/batch-limits.ts', from: "return 'unconfirmed'", to: 'return undefined' },
+    patch: {
+      file: 'node/network/frames/batch-limits.ts',
+      from: "return 'unconfirmed'",
+      to: 'return undefined',
+    },
     killedBy: 'an expelled founder gets nothing',
   },
 ] satisfies readonly Mutant[]

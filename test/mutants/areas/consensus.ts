@@ -20,7 +20,11 @@ export default [
         from: 'powerTotal - faultyMax\n',
         to: 'Math.max(1, powerTotal - faultyMax - 1)\n',
       },
-      { file: 'core/quorum/quorum.ts', from: 'if (2 * quorum - powerTotal <= lyingMax)', to: 'if (lyingMax < 0)' },
+      {
+        file: 'core/quorum/quorum.ts',
+        from: 'if (2 * quorum - powerTotal <= lyingMax)',
+        to: 'if (lyingMax < 0)',
+      },
     ],
     killedBy: 'a quorum begins with exactly Q',
   },

@@ -9,12 +9,20 @@ export default [
   },
   {
     name: 'rotation-halts-the-chain',
-    patch: { file: 'state/home/key-rotation.ts', from: 'powerTotal - power >= quorum', to: 'powerTotal >= quorum' },
+    patch: {
+      file: 'state/home/key-rotation.ts',
+      from: 'powerTotal - power >= quorum',
+      to: 'powerTotal >= quorum',
+    },
     killedBy: 'keys stay in place while the node runs, or if the chain needs them',
   },
   {
     name: 'repeated-rotation-overwrites-old-keys',
-    patch: { file: 'state/home/key-rotation.ts', from: '!isRecordOf(votingKey, paths.signingRecord)', to: 'true' },
+    patch: {
+      file: 'state/home/key-rotation.ts',
+      from: '!isRecordOf(votingKey, paths.signingRecord)',
+      to: 'true',
+    },
     killedBy: 'an interrupted rotation is completed',
   },
   {
@@ -47,7 +55,11 @@ export default [
   },
   {
     name: 'replay-displaces-approval',
-    patch: { file: 'state/membership/board.ts', from: 'approved.sort(byLatestExpiry)', to: 'approved.reverse()' },
+    patch: {
+      file: 'state/membership/board.ts',
+      from: 'approved.sort(byLatestExpiry)',
+      to: 'approved.reverse()',
+    },
     killedBy: "a validator's rivals displace only its own approvals",
   },
   {
@@ -108,7 +120,11 @@ export default [
   },
   {
     name: 'recorded-denial-ignores-applied-change',
-    patch: { file: 'node/network/peers/denials.ts', from: 'Object.keys(this.#recorded).length > 0', to: 'false' },
+    patch: {
+      file: 'node/network/peers/denials.ts',
+      from: 'Object.keys(this.#recorded).length > 0',
+      to: 'false',
+    },
     killedBy: 'the keys that release 0.9.0 recorded',
   },
   {

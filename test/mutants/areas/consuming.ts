@@ -70,7 +70,11 @@ export default [
   },
   {
     name: 'other-chain-is-reported-for-each-status',
-    patch: { file: 'client/transport/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
+    patch: {
+      file: 'client/transport/reports.ts',
+      from: "code === 'other-chain' ? code :",
+      to: 'false ? code :',
+    },
     killedBy: 'a node of another chain is reported once, whatever the status',
   },
   {
@@ -200,7 +204,11 @@ export default [
   },
   {
     name: 'any-block-ends-hold',
-    patch: { file: 'node/api/block-waits.ts', from: 'hasMatch(all, selection) && resolve()', to: 'resolve()' },
+    patch: {
+      file: 'node/api/block-waits.ts',
+      from: 'hasMatch(all, selection) && resolve()',
+      to: 'resolve()',
+    },
     killedBy: 'holds a request until a block has a message of its namespace',
   },
   {

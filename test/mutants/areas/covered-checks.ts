@@ -4,7 +4,11 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'covered-own-commitment',
-    patch: { file: 'node/replica/sync/open-sync.ts', from: 'undefined, isSelf)', to: 'undefined, () => false)' },
+    patch: {
+      file: 'node/replica/sync/open-sync.ts',
+      from: 'undefined, isSelf)',
+      to: 'undefined, () => false)',
+    },
     killedBy: 'block sync verifies a commitment in the name of its own validator',
   },
   {

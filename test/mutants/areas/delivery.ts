@@ -88,12 +88,20 @@ export default [
   },
   {
     name: 'late-download-not-hedged',
-    patch: { file: 'core/sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
+    patch: {
+      file: 'core/sync/race.ts',
+      from: 'const isLate = dueMs <= nowMs &&',
+      to: 'const isLate = false &&',
+    },
     killedBy: 'a source that stalls is hedged',
   },
   {
     name: 'other-sources-never-tried',
-    patch: { file: 'core/sync/race.ts', from: 'if (trialMs <= nowMs) return', to: 'if (trialMs <= 0) return' },
+    patch: {
+      file: 'core/sync/race.ts',
+      from: 'if (trialMs <= nowMs) return',
+      to: 'if (trialMs <= 0) return',
+    },
     killedBy: 'repair is not held up by slow peers',
   },
   {
@@ -117,7 +125,11 @@ export default [
   },
   {
     name: 'fetched-final-block-dropped',
-    patch: { file: 'node/replica/peers/block-fetcher.ts', from: '      wanted.onReceived?.(block)\n', to: '' },
+    patch: {
+      file: 'node/replica/peers/block-fetcher.ts',
+      from: '      wanted.onReceived?.(block)\n',
+      to: '',
+    },
     killedBy: 'a block that was requested is passed on',
   },
   {
@@ -210,7 +222,11 @@ export default [
   },
   {
     name: 'late-vote-frames-a-validator',
-    patch: { file: 'node/process/health/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
+    patch: {
+      file: 'node/process/health/validator-delays.ts',
+      from: ' && frame.vote.validator === sender',
+      to: '',
+    },
     killedBy: "an unverified vote in another validator's name is not measured",
   },
   {

@@ -116,7 +116,11 @@ export default [
   },
   {
     name: 'synced-number-only-in-its-file',
-    patch: { file: 'state/storage/level.ts', from: '!sync && this.#number.tryWrite', to: 'this.#number.tryWrite' },
+    patch: {
+      file: 'state/storage/level.ts',
+      from: '!sync && this.#number.tryWrite',
+      to: 'this.#number.tryWrite',
+    },
     killedBy: 'the signing number outlives the process at once',
   },
   {

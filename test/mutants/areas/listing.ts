@@ -137,12 +137,20 @@ export default [
   },
   {
     name: 'oldest-not-always-listed',
-    patch: { file: 'core/sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [carried]' },
+    patch: {
+      file: 'core/sequencing/inclusion-queues.ts',
+      from: 'heads: [carried, pool]',
+      to: 'heads: [carried]',
+    },
     killedBy: 'a batch of the largest size becomes final while small ones',
   },
   {
     name: 'quiet-namespace-waits',
-    patch: { file: 'core/sequencing/inclusion-queues.ts', from: 'shortestChainFirst(own, cost))', to: 'own)' },
+    patch: {
+      file: 'core/sequencing/inclusion-queues.ts',
+      from: 'shortestChainFirst(own, cost))',
+      to: 'own)',
+    },
     killedBy: 'passes a flood of 900 namespaces at v0',
   },
   {
@@ -265,7 +273,11 @@ export default [
   },
   {
     name: 'leader-outruns-its-remote-signer',
-    patch: { file: 'node/replica/voting/commitment-timing.ts', from: ' || this.#signingMs >= patienceMs', to: '' },
+    patch: {
+      file: 'node/replica/voting/commitment-timing.ts',
+      from: ' || this.#signingMs >= patienceMs',
+      to: '',
+    },
     killedBy: 'slower than the grace period still attaches its own commitment',
   },
   {
@@ -279,7 +291,11 @@ export default [
   },
   {
     name: 'backlogged-leader-lists-last',
-    patch: { file: 'node/replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
+    patch: {
+      file: 'node/replica/voting/pool-commitments.ts',
+      from: '< limits.maxBlockBytes',
+      to: '< Infinity',
+    },
     killedBy: 'a leader with batches for a whole block does not sign twice in a row',
   },
   {

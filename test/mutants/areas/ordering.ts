@@ -50,7 +50,11 @@ export default [
   },
   {
     name: 'expired-not-skipped',
-    patch: { file: 'core/sequencing/content.ts', from: 'if (isNew && isDue(message) && ', to: 'if (isNew && ' },
+    patch: {
+      file: 'core/sequencing/content.ts',
+      from: 'if (isNew && isDue(message) && ',
+      to: 'if (isNew && ',
+    },
     killedBy: 'are taken at the height they name and expired at the next',
   },
   {

@@ -55,7 +55,11 @@ export default [
   },
   {
     name: 'description-closes-responses',
-    patch: { file: 'node/api/description.ts', from: 'schemas[name] = open(schema)', to: 'schemas[name] = schema' },
+    patch: {
+      file: 'node/api/description.ts',
+      from: 'schemas[name] = open(schema)',
+      to: 'schemas[name] = schema',
+    },
     killedBy: 'allows further fields in the responses of /v1, and in no request',
   },
 ] satisfies readonly Mutant[]

@@ -26,7 +26,11 @@ export default [
   },
   {
     name: 'reads-never-rest',
-    patch: { file: 'node/api/budget/slices.ts', from: 'this.#allowance.charge(chargedMs, this.#now())', to: '' },
+    patch: {
+      file: 'node/api/budget/slices.ts',
+      from: 'this.#allowance.charge(chargedMs, this.#now())',
+      to: '',
+    },
     killedBy: 'a long read runs in short slices',
   },
   {

@@ -13,12 +13,20 @@ export default [
   },
   {
     name: 'references-to-late-authors',
-    patch: { file: 'node/network/references/references.ts', from: ' && prompt.has(commitment.validator)', to: '' },
+    patch: {
+      file: 'node/network/references/references.ts',
+      from: ' && prompt.has(commitment.validator)',
+      to: '',
+    },
     killedBy: 'an older release gets no reference',
   },
   {
     name: 'references-requests-forgotten',
-    patch: { file: 'node/network/references/references.ts', from: 'requested?.has(author) !== true', to: 'true' },
+    patch: {
+      file: 'node/network/references/references.ts',
+      from: 'requested?.has(author) !== true',
+      to: 'true',
+    },
     killedBy: 'after which that leader attaches it',
   },
   {
@@ -92,7 +100,11 @@ export default [
   },
   {
     name: 'references-requested-from-leader-alone',
-    patch: { file: 'node/network/references/rebuilding.ts', from: 'othersPerRetry = 2', to: 'othersPerRetry = 0' },
+    patch: {
+      file: 'node/network/references/rebuilding.ts',
+      from: 'othersPerRetry = 2',
+      to: 'othersPerRetry = 0',
+    },
     killedBy: 'if the leader dies after its reference',
   },
   {
@@ -106,7 +118,11 @@ export default [
   },
   {
     name: 'references-wait-for-held-commitments',
-    patch: { file: 'node/network/gossip/outgoing.ts', from: ' && !references?.isLarge(frame.commitment)', to: '' },
+    patch: {
+      file: 'node/network/gossip/outgoing.ts',
+      from: ' && !references?.isLarge(frame.commitment)',
+      to: '',
+    },
     killedBy: 'may leave out goes to all validators at once',
   },
   {

@@ -24,7 +24,11 @@ export default [
   },
   {
     name: 'handover-waits-ten-seconds',
-    patch: { file: 'node/replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
+    patch: {
+      file: 'node/replica/peers/handover.ts',
+      from: 'repeatMaxMs = 4_000',
+      to: 'repeatMaxMs = 10_000',
+    },
     killedBy: 'the wait doubles with each offer, up to four seconds',
   },
   {
@@ -54,7 +58,11 @@ export default [
   },
   {
     name: 'handover-trusts-a-direct-quorum',
-    patch: { file: 'node/replica/peers/handover.ts', from: 'offersToQuorum = 4', to: 'offersToQuorum = Infinity' },
+    patch: {
+      file: 'node/replica/peers/handover.ts',
+      from: 'offersToQuorum = 4',
+      to: 'offersToQuorum = Infinity',
+    },
     killedBy: 'a batch is offered to every peer in the end',
   },
   {
@@ -68,7 +76,11 @@ export default [
   },
   {
     name: 'silent-validator-blocks-signing',
-    patch: { file: 'node/replica/signing/recovery-decision.ts', from: 'if (hasCaughtUp && ', to: 'if (false && ' },
+    patch: {
+      file: 'node/replica/signing/recovery-decision.ts',
+      from: 'if (hasCaughtUp && ',
+      to: 'if (false && ',
+    },
     killedBy: 'a connected validator that never answers holds another back only until',
   },
   {
@@ -91,7 +103,11 @@ export default [
   },
   {
     name: 'nothing-handed-over',
-    patch: { file: 'node/replica/peers/handover.ts', from: 'if (!this.#isHeightSlow()) this.#round()', to: '' },
+    patch: {
+      file: 'node/replica/peers/handover.ts',
+      from: 'if (!this.#isHeightSlow()) this.#round()',
+      to: '',
+    },
     killedBy: 'handover carries a message that no validator has heard of',
   },
   {

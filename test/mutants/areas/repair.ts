@@ -37,7 +37,11 @@ export default [
   },
   {
     name: 'repair-after-one-read',
-    patch: { file: 'state/storage/leveldb/file-image.ts', from: 'crc32(found) !== this.#checksum', to: 'false' },
+    patch: {
+      file: 'state/storage/leveldb/file-image.ts',
+      from: 'crc32(found) !== this.#checksum',
+      to: 'false',
+    },
     killedBy: 'that a second read does not find',
   },
   {
@@ -47,7 +51,11 @@ export default [
   },
   {
     name: 'skipped-table-unnoticed',
-    patch: { file: 'state/storage/leveldb/database.ts', from: 'isLeftEarly = true', to: 'isLeftEarly = false' },
+    patch: {
+      file: 'state/storage/leveldb/database.ts',
+      from: 'isLeftEarly = true',
+      to: 'isLeftEarly = false',
+    },
     killedBy: 'hide no key from a short iteration',
   },
   {
@@ -84,7 +92,11 @@ export default [
   },
   {
     name: 'damaged-reference-frees-its-file',
-    patch: { file: 'state/storage/values/value-files.ts', from: '|| isDamagedReference(key, stored)', to: '' },
+    patch: {
+      file: 'state/storage/values/value-files.ts',
+      from: '|| isDamagedReference(key, stored)',
+      to: '',
+    },
     killedBy: 'a damaged reference keeps its value file',
   },
   {
@@ -127,7 +139,11 @@ export default [
   },
   {
     name: 'values-of-lost-log-deleted',
-    patch: { file: 'state/storage/level.ts', from: 'await values.setUnlistedAside(copies)', to: 'void values' },
+    patch: {
+      file: 'state/storage/level.ts',
+      from: 'await values.setUnlistedAside(copies)',
+      to: 'void values',
+    },
     killedBy: 'a value file is kept if LevelDB has lost',
   },
   {
@@ -171,7 +187,11 @@ export default [
   },
   {
     name: 'manifest-edits-skipped',
-    patch: { file: 'state/storage/leveldb/inspection.ts', from: '+= edits.lastBlockAt', to: '+= appended.length' },
+    patch: {
+      file: 'state/storage/leveldb/inspection.ts',
+      from: '+= edits.lastBlockAt',
+      to: '+= appended.length',
+    },
     killedBy: 'the scrub tells compacted tables from a missing one',
   },
   {

@@ -4,7 +4,11 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'refused-retry-not-looked-up',
-    patch: { file: 'node/replica/pool/retries.ts', from: 'final.has(id) || mempool.pinned', to: 'mempool.pinned' },
+    patch: {
+      file: 'node/replica/pool/retries.ts',
+      from: 'final.has(id) || mempool.pinned',
+      to: 'mempool.pinned',
+    },
     killedBy: 'a retry of a final message or group',
   },
   {
@@ -33,7 +37,11 @@ export default [
   },
   {
     name: 'cut-off-pruning-node-says-unknown',
-    patch: { file: 'node/process/api/write-ports.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
+    patch: {
+      file: 'node/process/api/write-ports.ts',
+      from: 'if (!usesStateSync) return true',
+      to: 'return true',
+    },
     killedBy: 'a node that may be behind reports no state',
   },
   {

@@ -9,12 +9,20 @@ export default [
   },
   {
     name: 'answers-by-own-clock',
-    patch: { file: 'node/process/opener.ts', from: '> block.header.time) continue', to: '> Date.now()) continue' },
+    patch: {
+      file: 'node/process/opener.ts',
+      from: '> block.header.time) continue',
+      to: '> Date.now()) continue',
+    },
     killedBy: 'validators answer by block time',
   },
   {
     name: 'answers-without-block-id',
-    patch: { file: 'node/process/opener.ts', from: 'blockId: block.id', to: "blockId: '00'.repeat(32) as BlockId" },
+    patch: {
+      file: 'node/process/opener.ts',
+      from: 'blockId: block.id',
+      to: "blockId: '00'.repeat(32) as BlockId",
+    },
     killedBy: 'a bidder cannot bury',
   },
   {
@@ -62,7 +70,11 @@ export default [
   },
   {
     name: 'complaints-counted-twice',
-    patch: { file: 'client/sealed/tally.ts', from: 'if (this.#complainers.has(answer.validator)) return', to: '' },
+    patch: {
+      file: 'client/sealed/tally.ts',
+      from: 'if (this.#complainers.has(answer.validator)) return',
+      to: '',
+    },
     killedBy: 'a share that only one validator cannot decrypt',
   },
   {
@@ -77,7 +89,11 @@ export default [
   },
   {
     name: 'bids-skipped-in-silence',
-    patch: { file: 'client/sealed/auctions.ts', from: 'if (reason !== undefined) this', to: 'if (false) this' },
+    patch: {
+      file: 'client/sealed/auctions.ts',
+      from: 'if (reason !== undefined) this',
+      to: 'if (false) this',
+    },
     killedBy: 'open counts what it skips',
   },
   {
@@ -92,7 +108,11 @@ export default [
   },
   {
     name: 'calls-with-fixed-timestamp',
-    patch: { file: 'client/sealed/reader.ts', from: 'Number.parseInt(light.tip.id.slice(0, 8), 16)', to: '0' },
+    patch: {
+      file: 'client/sealed/reader.ts',
+      from: 'Number.parseInt(light.tip.id.slice(0, 8), 16)',
+      to: '0',
+    },
     killedBy: 'a bidder cannot bury',
   },
   {
@@ -108,7 +128,11 @@ export default [
   {
     name: 'x25519-in-javascript',
     patch: [
-      { file: 'core/crypto/native/x25519.ts', from: 'return x25519BySsl(', to: 'return portable.scalarMult(' },
+      {
+        file: 'core/crypto/native/x25519.ts',
+        from: 'return x25519BySsl(',
+        to: 'return portable.scalarMult(',
+      },
       {
         file: 'core/crypto/native/x25519.ts',
         from: 'import { loadSodium }',
@@ -124,7 +148,11 @@ export default [
   },
   {
     name: 'one-block-before-window',
-    patch: { file: 'client/sealed/auctions.ts', from: 'blocksBeforeWindow = 2', to: 'blocksBeforeWindow = 1' },
+    patch: {
+      file: 'client/sealed/auctions.ts',
+      from: 'blocksBeforeWindow = 2',
+      to: 'blocksBeforeWindow = 1',
+    },
     killedBy: 'a bid counts in the two blocks before its window',
   },
   {

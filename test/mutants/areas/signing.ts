@@ -29,7 +29,11 @@ export default [
   },
   {
     name: 'followers-prove-no-height',
-    patch: { file: 'node/replica/parts.ts', from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)', to: '' },
+    patch: {
+      file: 'node/replica/parts.ts',
+      from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)',
+      to: '',
+    },
     killedBy: 'an archive validator signs nothing while its follower has pruned the blocks since the',
   },
   {

@@ -36,7 +36,11 @@ export default [
   },
   {
     name: 'reference-before-its-value',
-    patch: { file: 'state/storage/level.ts', from: 'await Promise.all([earlier, appended])', to: 'await earlier' },
+    patch: {
+      file: 'state/storage/level.ts',
+      from: 'await Promise.all([earlier, appended])',
+      to: 'await earlier',
+    },
     killedBy: 'are synced before the database is given a reference to them',
   },
   {
@@ -237,7 +241,11 @@ export default [
   },
   {
     name: 'outdated-copy-of-a-large-value',
-    patch: { file: 'state/storage/leveldb/copies.ts', from: '[checksumOf, hashedChecksum]', to: '[checksumOf]' },
+    patch: {
+      file: 'state/storage/leveldb/copies.ts',
+      from: '[checksumOf, hashedChecksum]',
+      to: '[checksumOf]',
+    },
     killedBy: 'does not stand in for an intact value',
   },
 ] satisfies Mutant[]

@@ -152,7 +152,11 @@ export default [
   },
   {
     name: 'bug-passes-for-failed-request',
-    patch: { file: 'node/replica/failed-requests.ts', from: 'fields.error instanceof RequestFailed', to: 'true' },
+    patch: {
+      file: 'node/replica/failed-requests.ts',
+      from: 'fields.error instanceof RequestFailed',
+      to: 'true',
+    },
     killedBy: "only a failed request counts as a peer's failure",
   },
 ] satisfies Mutant[]

@@ -32,7 +32,11 @@ export default [
   },
   {
     name: 'usage-of-other-accounts',
-    patch: { file: 'node/api/access.ts', from: ', ...(patternsOf(request) ?? []).map(needOfPattern)]', to: ']' },
+    patch: {
+      file: 'node/api/access.ts',
+      from: ', ...(patternsOf(request) ?? []).map(needOfPattern)]',
+      to: ']',
+    },
     killedBy: "a customer's usage covers its own namespaces",
   },
   {

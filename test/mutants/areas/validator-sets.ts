@@ -48,7 +48,11 @@ export default [
     name: 'request-taken-again',
     patch: [
       { file: setChange, from: 'if (number !== set.number + 1)', to: 'if (number > set.number + 1)' },
-      { file: 'node/replica/blocks/useless-messages.ts', from: 'head.value.number > number', to: 'number >= 0' },
+      {
+        file: 'node/replica/blocks/useless-messages.ts',
+        from: 'head.value.number > number',
+        to: 'number >= 0',
+      },
     ],
     killedBy: '(a) has the number after that of the set',
   },
@@ -119,7 +123,11 @@ export default [
   },
   {
     name: 'outgoing-off-too-early',
-    patch: { file: 'node/replica/peers/leaving.ts', from: 'isNeeded = power < needed || ', to: 'isNeeded = ' },
+    patch: {
+      file: 'node/replica/peers/leaving.ts',
+      from: 'isNeeded = power < needed || ',
+      to: 'isNeeded = ',
+    },
     killedBy: 'an outgoing validator may stop once enough others',
   },
 ] satisfies Mutant[]

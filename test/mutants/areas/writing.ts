@@ -23,7 +23,11 @@ export default [
   },
   {
     name: 'log-dropped-at-start',
-    patch: { file: 'node/replica/restart.ts', from: 'for (const { batch } of ofLog) batches.keep(batch)', to: '' },
+    patch: {
+      file: 'node/replica/restart.ts',
+      from: 'for (const { batch } of ofLog) batches.keep(batch)',
+      to: '',
+    },
     killedBy: 'a start replaces the log with one batch',
   },
   {

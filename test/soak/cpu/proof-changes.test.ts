@@ -2,7 +2,11 @@
 // certificate, message, path …), of the genesis, and of the caller's claim.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../../src/core/codec/index.ts'
+import {
+  encodePoolCommitmentBody,
+  encodeProposalBody,
+  encodeVoteBody,
+} from '../../../src/core/codec/index.ts'
 import { sha256, verifySignature } from '../../../src/core/crypto/native/index.ts'
 import {
   dataKey,

@@ -32,7 +32,12 @@ import {
   type PeerStatus,
   parseGenesis,
 } from '../../../src/core/codec/index.ts'
-import { isValidPublicKey, isValidVrfKey, sha256, verifySignature } from '../../../src/core/crypto/native/index.ts'
+import {
+  isValidPublicKey,
+  isValidVrfKey,
+  sha256,
+  verifySignature,
+} from '../../../src/core/crypto/native/index.ts'
 import { decodeBundle, encodeBundle } from '../../../src/node/network/frames/bundles.ts'
 import { parseAddress } from '../../../src/state/home/peer-address.ts'
 import { decodePeerList, encodePeerList } from '../../../src/node/network/peers/peer-list.ts'

@@ -14,7 +14,14 @@ import {
 import { isSynchronous } from '../../../src/core/consensus/state.ts'
 import { isQuorum, isStrong, powerOf, thresholdsOf } from '../../../src/core/quorum/index.ts'
 import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
-import type { Block, BlockId, Certificate, PoolCommitment, Verified, Vote } from '../../../src/core/types/index.ts'
+import type {
+  Block,
+  BlockId,
+  Certificate,
+  PoolCommitment,
+  Verified,
+  Vote,
+} from '../../../src/core/types/index.ts'
 import { aBlock, aPoolCommitment, nameOf, verified } from '../consensus.ts'
 import { EventHeap } from './event-heap.ts'
 import type { Random } from '../random.ts'

@@ -11,7 +11,14 @@ import {
 } from '../../../src/core/consensus/index.ts'
 import { thresholdsOf } from '../../../src/core/quorum/index.ts'
 import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
-import type { Block, BlockId, FaultModel, Height, ValidatorIndex, View } from '../../../src/core/types/index.ts'
+import type {
+  Block,
+  BlockId,
+  FaultModel,
+  Height,
+  ValidatorIndex,
+  View,
+} from '../../../src/core/types/index.ts'
 import { aBlock } from '../consensus.ts'
 import { Ledger } from './ledger.ts'
 import { lieOf } from './byzantine.ts'

@@ -1,5 +1,10 @@
 // The tables of `diseq access`.
-import type { AccessView, OwnerView, RightsView, SightingView } from '../../../node/process/api/access-view.ts'
+import type {
+  AccessView,
+  OwnerView,
+  RightsView,
+  SightingView,
+} from '../../../node/process/api/access-view.ts'
 import { formatText, formatTime, plural, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
 

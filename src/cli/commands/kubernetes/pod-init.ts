@@ -12,7 +12,14 @@ import { keepGuards } from '../../../state/home/guards.ts'
 import { holdOwnAccess } from '../../../state/home/hold-access.ts'
 import { exposedKeyFiles } from '../../../state/home/privacy.ts'
 import { HomeError, homePaths, makeHome } from '../../../state/home/home.ts'
-import { hasKeys, peerIdOfHome, publicKeysOf, randomKeys, readKeys, writeKeys } from '../../../state/home/keys.ts'
+import {
+  hasKeys,
+  peerIdOfHome,
+  publicKeysOf,
+  randomKeys,
+  readKeys,
+  writeKeys,
+} from '../../../state/home/keys.ts'
 import { quietly } from '../../../util/quietly.ts'
 import { readSentFile } from '../../../state/home/sent-json.ts'
 import { type OpenedRecord, startRecovery, withSigningRecord } from '../../../state/home/signing-file.ts'

@@ -1,13 +1,24 @@
 // What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
 // messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { incomingOf, indispensable, powerChangeOf, setThresholdsOf } from '../../../state/membership/difference.ts'
+import {
+  incomingOf,
+  indispensable,
+  powerChangeOf,
+  setThresholdsOf,
+} from '../../../state/membership/difference.ts'
 import type { RequestFile } from '../../../state/membership/files.ts'
 import { nameText } from '../../../state/membership/names.ts'
 import { rotationsOf } from '../../../state/membership/succession.ts'
 import type { AccessView } from '../../../node/process/api/access-view.ts'
 import { committeeOf } from '../../../client/sealed/scheme.ts'
-import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../core/types/index.ts'
+import type {
+  FaultModel,
+  SetPlan,
+  Validator,
+  ValidatorIndex,
+  ValidatorSet,
+} from '../../../core/types/index.ts'
 import { Failure } from '../../errors.ts'
 import { formatText, shellWord } from '../../format.ts'
 import { optionalDetails } from '../../node-routes.ts'

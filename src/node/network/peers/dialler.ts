@@ -9,7 +9,14 @@ import { messageOf } from '../errors.ts'
 import type { KnownPeer, NetworkHandler } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
 import type { PeerAccess } from './access.ts'
-import { dnsNameOf, type PeerAddress, parseAddress, parseDnsaddr, type Scope, validIn } from '../../../state/home/peer-address.ts'
+import {
+  dnsNameOf,
+  type PeerAddress,
+  parseAddress,
+  parseDnsaddr,
+  type Scope,
+  validIn,
+} from '../../../state/home/peer-address.ts'
 import type { AddressBook, DialTarget } from './address-book.ts'
 import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
 import { resolveDnsaddr } from './dnsaddr.ts'

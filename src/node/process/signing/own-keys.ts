@@ -1,7 +1,12 @@
 // Local keys: the node key signs batches and receipts, and the validator keys sign votes and VRF proofs. The seeds
 // stay in this file's closures; the rest of the node only gets functions.
 import type { WarningView } from '../../api/index.ts'
-import { createSigner, createVrfProver, publicKeyOf, signingInput } from '../../../core/crypto/native/index.ts'
+import {
+  createSigner,
+  createVrfProver,
+  publicKeyOf,
+  signingInput,
+} from '../../../core/crypto/native/index.ts'
 import { HomeError, type NodeIdentity, readIdentity } from '../../../state/home/home.ts'
 import type { NodeKeys } from '../../../state/home/keys.ts'
 import type { Network } from '../../network/index.ts'

@@ -20,7 +20,13 @@ import type { HostPort } from '../../../state/home/option-types.ts'
 import { formatSignerAddress, socketPathBytesMax } from '../../../state/home/signer-address.ts'
 import type { Log } from '../../replica/ports.ts'
 import { SignerServer, serveTls, createTlsIdentity } from '../../signer/index.ts'
-import { giveBack, lockRecord, NodeRecordFile, type RecordFile, SigningRecord } from '../../../state/storage/index.ts'
+import {
+  giveBack,
+  lockRecord,
+  NodeRecordFile,
+  type RecordFile,
+  SigningRecord,
+} from '../../../state/storage/index.ts'
 import { exists } from '../../../state/storage/whole-file.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../../core/types/index.ts'
 import { toError } from '../../../util/errors.ts'

@@ -1,5 +1,10 @@
 // Creates and verifies signatures for contracts, rate-limited so that voting is never delayed.
-import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from '../../../core/codec/index.ts'
+import {
+  type Attestation,
+  type AttesterList,
+  bytesToHex,
+  encodeAttesters,
+} from '../../../core/codec/index.ts'
 import type { StatementKind } from '../../../core/crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../../core/crypto/portable/ethereum.ts'
 import { BoundedMap } from '../../../util/bounded-map.ts'

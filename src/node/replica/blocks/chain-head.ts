@@ -13,7 +13,12 @@ import { sha256 } from '../../../core/crypto/native/index.ts'
 import type { Mempool } from '../../../core/mempool/index.ts'
 import { assert } from '../../../util/assert.ts'
 import { mark } from '../../../util/marks.ts'
-import { absentValidators, mayHaveForgotten, nextSet, protocolOfSpans } from '../../../core/sequencing/index.ts'
+import {
+  absentValidators,
+  mayHaveForgotten,
+  nextSet,
+  protocolOfSpans,
+} from '../../../core/sequencing/index.ts'
 import type { ChainStore } from '../../../state/storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../../core/trie/index.ts'
 import type {

@@ -16,7 +16,12 @@ import {
   spanOfBlock,
 } from '../../../core/chain/index.ts'
 import { sha256 } from '../../../core/crypto/native/index.ts'
-import { eraLeadBlocks, type NamespaceLeaf, namespaceTree, spanLengths } from '../../../core/sequencing/index.ts'
+import {
+  eraLeadBlocks,
+  type NamespaceLeaf,
+  namespaceTree,
+  spanLengths,
+} from '../../../core/sequencing/index.ts'
 import { type ChainStore, corrupted, isDamage, type StoredSet } from '../../../state/storage/index.ts'
 import type { Height } from '../../../core/types/index.ts'
 import { type Scan, wholeScan } from '../../../util/progress.ts'

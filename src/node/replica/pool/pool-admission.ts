@@ -5,7 +5,12 @@
 import { isTrailer, predecessorsOf, releasedBy } from '../../../core/codec/index.ts'
 import type { CoreState } from '../../../core/consensus/index.ts'
 import type { AddResult, Mempool, Origin } from '../../../core/mempool/index.ts'
-import { checkReservedMessage, isReserved, oldestEntryOf, oldestThatCounts } from '../../../core/sequencing/index.ts'
+import {
+  checkReservedMessage,
+  isReserved,
+  oldestEntryOf,
+  oldestThatCounts,
+} from '../../../core/sequencing/index.ts'
 import type { ChainStore } from '../../../state/storage/index.ts'
 import type { Batch, BatchId, Height, MessageId, TimeMs } from '../../../core/types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'

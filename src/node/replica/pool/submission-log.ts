@@ -3,7 +3,12 @@
 // one is due (batch-timer.ts), before this node makes any other batch, or at its next start. So the log always holds
 // this node's newest messages.
 import type { Mempool } from '../../../core/mempool/index.ts'
-import { type ChainStore, type LogEntry, nextLogNumber, type PoolBatch } from '../../../state/storage/index.ts'
+import {
+  type ChainStore,
+  type LogEntry,
+  nextLogNumber,
+  type PoolBatch,
+} from '../../../state/storage/index.ts'
 import type { ProtocolLimits } from '../../../core/types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'

@@ -3,7 +3,13 @@
 // inside certificates, a block's pool commitments, and evidence.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../../core/codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../../core/sequencing/index.ts'
-import { type Gap, type RecoveryEnd, type HeightFrame, heightsKept, subjectOf } from '../../../state/storage/index.ts'
+import {
+  type Gap,
+  type RecoveryEnd,
+  type HeightFrame,
+  heightsKept,
+  subjectOf,
+} from '../../../state/storage/index.ts'
 import type {
   Block,
   Certificate,

@@ -10,7 +10,13 @@ import { convictedBy } from '../../../core/chain/index.ts'
 import { type FinalBlock, maxRequestedIds } from '../../../core/codec/index.ts'
 import { sha256 } from '../../../core/crypto/native/index.ts'
 import { eraStart, isInItsTime, keptFrom, nextSet } from '../../../core/sequencing/index.ts'
-import { EraBase, type KeyValueStore, messagesOf, type StoredSet, skippedOf } from '../../../state/storage/index.ts'
+import {
+  EraBase,
+  type KeyValueStore,
+  messagesOf,
+  type StoredSet,
+  skippedOf,
+} from '../../../state/storage/index.ts'
 import type {
   Checkpoint,
   Genesis,

@@ -4,7 +4,13 @@
 // of the anchor's next set, or of a set that links lead to from there.
 //
 // Block sync, state sync and both kinds of repair fetch data, and this class judges it. It does no I/O.
-import { decodeAnySet, decodeHeader, type FinalBlock, rulesOfSet, setOfGenesis } from '../../../core/codec/index.ts'
+import {
+  decodeAnySet,
+  decodeHeader,
+  type FinalBlock,
+  rulesOfSet,
+  setOfGenesis,
+} from '../../../core/codec/index.ts'
 import { sha256, sha256Hex } from '../../../core/crypto/native/index.ts'
 import type {
   BlockId,

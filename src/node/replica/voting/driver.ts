@@ -1,6 +1,12 @@
 // The consensus event loop: feeds inputs one at a time to the core (the consensus state machine), and passes the core's
 // outputs to outputs.ts. Contains no protocol logic.
-import { type CoreState, type Input, type Output, type RestoredHeight, step } from '../../../core/consensus/index.ts'
+import {
+  type CoreState,
+  type Input,
+  type Output,
+  type RestoredHeight,
+  step,
+} from '../../../core/consensus/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'

@@ -9,7 +9,14 @@ import type { CoreState } from '../../../core/consensus/index.ts'
 import type { Mempool } from '../../../core/mempool/index.ts'
 import { assert } from '../../../util/assert.ts'
 import { certainBatches, listBatches, weightOf } from '../../../core/sequencing/index.ts'
-import type { Batch, BatchId, BlockId, Height, PoolCommitment, ProtocolLimits } from '../../../core/types/index.ts'
+import type {
+  Batch,
+  BatchId,
+  BlockId,
+  Height,
+  PoolCommitment,
+  ProtocolLimits,
+} from '../../../core/types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'

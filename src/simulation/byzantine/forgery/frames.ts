@@ -1,6 +1,11 @@
 // Invalid frames of every kind that consensus takes: forged certificates, alone and inside proposals, and votes,
 // commitments, blocks and evidence that their supposed signers never signed.
-import { compareBytes, encodePoolCommitmentBody, encodeVoteBody, type Frame } from '../../../core/codec/index.ts'
+import {
+  compareBytes,
+  encodePoolCommitmentBody,
+  encodeVoteBody,
+  type Frame,
+} from '../../../core/codec/index.ts'
 import { leaderOf, viewsAhead } from '../../../core/consensus/index.ts'
 import type { Block, Certificate, PoolCommitment, Proposal } from '../../../core/types/index.ts'
 import { equalBytes } from '../../../util/bytes.ts'

@@ -20,7 +20,11 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisToJson } from '../../../../src/core/codec/index.ts'
 import { digestOfHome } from '../../../../src/state/home/backup/digest.ts'
-import { lastBackupPath, readLastBackup, writeLastBackup } from '../../../../src/state/home/backup/last-backup.ts'
+import {
+  lastBackupPath,
+  readLastBackup,
+  writeLastBackup,
+} from '../../../../src/state/home/backup/last-backup.ts'
 import { restore } from '../../../../src/state/home/backup/restore.ts'
 import { loadConfig } from '../../../../src/state/home/config.ts'
 import { homePaths } from '../../../../src/state/home/home-paths.ts'

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
-import { createEthereumSigner, ethereumSignerOf, keccak256 } from '../../../../src/core/crypto/portable/ethereum.ts'
+import {
+  createEthereumSigner,
+  ethereumSignerOf,
+  keccak256,
+} from '../../../../src/core/crypto/portable/ethereum.ts'
 import { ethereumVectorsPath, makeEthereumVectors } from '../../../support/vectors/ethereum-vectors.ts'
 
 const signer = createEthereumSigner(new Uint8Array(32).fill(7))

@@ -1,5 +1,12 @@
 // Batches for tests of the pool, which reads only ids, sizes and expiries.
-import type { Batch, BatchId, Message, MessageId, PeerId, PublicKey } from '../../../../src/core/types/index.ts'
+import type {
+  Batch,
+  BatchId,
+  Message,
+  MessageId,
+  PeerId,
+  PublicKey,
+} from '../../../../src/core/types/index.ts'
 
 export const author = (name: string) => `author ${name}` as PublicKey
 export const peer = (name: string) => `peer ${name}` as PeerId

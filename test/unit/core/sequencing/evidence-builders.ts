@@ -1,5 +1,9 @@
 // Signed payloads and evidence, with a signature scheme that every test can use.
-import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../../../src/core/codec/index.ts'
+import {
+  encodePoolCommitmentBody,
+  encodeProposalBody,
+  encodeVoteBody,
+} from '../../../../src/core/codec/index.ts'
 import { makeEvidence, type VerifySigned } from '../../../../src/core/sequencing/index.ts'
 import type {
   BlockId,

@@ -1,7 +1,12 @@
 // Rules S5 a to e: each with a request that it lets pass, and the nearest one that it refuses.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { encodeSetChange, limitNames, type SignedRequest, setOfGenesis } from '../../../../src/core/codec/index.ts'
+import {
+  encodeSetChange,
+  limitNames,
+  type SignedRequest,
+  setOfGenesis,
+} from '../../../../src/core/codec/index.ts'
 import {
   type ChangeContext,
   checkReservedMessage,

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { bitOf, encodeBranch, encodeLeaf, encodeRoot, keyToBits, leafOf } from '../../../../src/core/trie/encoding.ts'
+import {
+  bitOf,
+  encodeBranch,
+  encodeLeaf,
+  encodeRoot,
+  keyToBits,
+  leafOf,
+} from '../../../../src/core/trie/encoding.ts'
 import { EMPTY_TRIE, keyOf, type MerkleProof, stateRootOf } from '../../../../src/core/trie/index.ts'
 import { fc } from '../../../support/fast-check.ts'
 import { proveAbsence, proveInclusion, verifyAbsence, verifyInclusion } from '../../../support/trie.ts'

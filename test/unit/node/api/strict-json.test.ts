@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type JsonRead, jsonBodySteps, readJsonBytes, schemaOfShape } from '../../../../src/node/api/strict-json.ts'
+import {
+  type JsonRead,
+  jsonBodySteps,
+  readJsonBytes,
+  schemaOfShape,
+} from '../../../../src/node/api/strict-json.ts'
 import { atOnce } from '../../../../src/util/steps.ts'
 import { fc } from '../../../support/fast-check.ts'
 

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { cutBlob, joinBlob, lastMessageOf, type PiecePosition } from '../../../../src/node/blob-api/cut-blobs.ts'
+import {
+  cutBlob,
+  joinBlob,
+  lastMessageOf,
+  type PiecePosition,
+} from '../../../../src/node/blob-api/cut-blobs.ts'
 import { pieceNamespaceOf, pieceWindowBlocks } from '../../../../src/node/blob-api/large-blobs.ts'
 import { messageIdOf } from '../../../../src/core/codec/index.ts'
 import { sha256 } from '../../../../src/core/crypto/native/index.ts'

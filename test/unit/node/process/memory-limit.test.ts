@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { totalmem } from 'node:os'
 import { test } from 'node:test'
 import { loadSettings } from '../../../../src/state/home/config.ts'
-import { budgetShare, fittedConfig, memoryProblem, memoryView } from '../../../../src/node/process/memory-limit.ts'
+import {
+  budgetShare,
+  fittedConfig,
+  memoryProblem,
+  memoryView,
+} from '../../../../src/node/process/memory-limit.ts'
 import { tempDir } from '../../../support/scope.ts'
 
 const MiB = 1024 * 1024

@@ -10,7 +10,12 @@ import { pieceOf } from '../../../contract/page-log.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { aChain as aSigningChain } from '../network/signed-frames.ts'
-import { aPoolCommitment, aVote, MemoryRecordFile, openRecord } from '../../state/storage/signing/signing-fixture.ts'
+import {
+  aPoolCommitment,
+  aVote,
+  MemoryRecordFile,
+  openRecord,
+} from '../../state/storage/signing/signing-fixture.ts'
 
 test('a chain with a hole among its last blocks is damage, not a bug of the program', async () => {
   const backing = new MemoryStore()

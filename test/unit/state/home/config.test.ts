@@ -327,7 +327,8 @@ test('a written file with every option at its default says the same as none', ()
 })
 
 test('the examples in config/ are what the table of options gives: run "npm run generate"', () => {
-  const example = (name: string) => readFileSync(new URL(`../../../../config/${name}`, import.meta.url), 'utf8')
+  const example = (name: string) =>
+    readFileSync(new URL(`../../../../config/${name}`, import.meta.url), 'utf8')
   assert.equal(example('config.yaml'), exampleConfigText())
   assert.equal(example('genesis.json'), exampleGenesisText())
   for (const key of optionKeys) {

@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { guardOptions, lackingGuards, mayInheritPermissioning } from '../../../../src/state/home/guard-rules.ts'
+import {
+  guardOptions,
+  lackingGuards,
+  mayInheritPermissioning,
+} from '../../../../src/state/home/guard-rules.ts'
 
 const page = readFileSync(new URL('../../../../docs/reference/access.md', import.meta.url), 'utf8')
 const rows = [...page.split('## Kept guards')[1].matchAll(/^\| `(\w+)` \| (.+) \| (.+) \|$/gm)]

@@ -10,7 +10,11 @@ import {
   NamespaceIndex,
 } from '../../../../src/state/storage/index.ts'
 import { allSegments, headKey } from '../../../../src/state/storage/namespaces/records.ts'
-import { totalsHeadKey, totalsLayout, totalsSegmentKey } from '../../../../src/state/storage/namespaces/totals.ts'
+import {
+  totalsHeadKey,
+  totalsLayout,
+  totalsSegmentKey,
+} from '../../../../src/state/storage/namespaces/totals.ts'
 import type { SequencedMessage } from '../../../../src/core/types/index.ts'
 import { anIndexedNode, flushOften, settle } from '../../../support/chains/indexed-node.ts'
 import { fc } from '../../../support/fast-check.ts'

@@ -1,7 +1,12 @@
 // A node's admission of frames, with a clock and a log of the test's own.
 import type { Accounts } from '../../../../../src/state/accounts/index.ts'
 import { encodeFrame, type Frame } from '../../../../../src/core/codec/index.ts'
-import { sha256, sha256Hex, sha256OfAll, verifySignature } from '../../../../../src/core/crypto/native/index.ts'
+import {
+  sha256,
+  sha256Hex,
+  sha256OfAll,
+  verifySignature,
+} from '../../../../../src/core/crypto/native/index.ts'
 import { Counters } from '../../../../../src/node/network/counters.ts'
 import { Admission, type Channel } from '../../../../../src/node/network/frames/admission.ts'
 import type { VerifiedFrame, VerifierCrypto } from '../../../../../src/node/network/frames/verify.ts'

@@ -10,7 +10,12 @@ import {
   rulesOf,
   type SetRules,
 } from '../../../../../src/core/codec/index.ts'
-import { type SigningKind, sha256, sha256Hex, signingInput } from '../../../../../src/core/crypto/native/index.ts'
+import {
+  type SigningKind,
+  sha256,
+  sha256Hex,
+  signingInput,
+} from '../../../../../src/core/crypto/native/index.ts'
 import { encodeBundle } from '../../../../../src/node/network/frames/bundles.ts'
 import { SignatureChecks } from '../../../../../src/node/network/frames/signatures.ts'
 import { channelOf } from '../../../../../src/node/network/frames/topics.ts'

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeFrame, encodeProposalBody, encodeVoteBody, type Frame } from '../../../../../src/core/codec/index.ts'
+import {
+  encodeFrame,
+  encodeProposalBody,
+  encodeVoteBody,
+  type Frame,
+} from '../../../../../src/core/codec/index.ts'
 import { sign, signingInput } from '../../../../../src/core/crypto/native/index.ts'
 import type { InvalidReason } from '../../../../../src/node/network/frames/verify.ts'
 import type { BlockId, Certificate, Proposal } from '../../../../../src/core/types/index.ts'

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeSet, setOfGenesis } from '../../../../../src/core/codec/index.ts'
 import { sha256 } from '../../../../../src/core/crypto/native/index.ts'
-import { announceGuards, denialsIn, guardsIn, versionIn } from '../../../../../src/node/network/patches/user-agent.ts'
+import {
+  announceGuards,
+  denialsIn,
+  guardsIn,
+  versionIn,
+} from '../../../../../src/node/network/patches/user-agent.ts'
 import { PeerAccess } from '../../../../../src/node/network/peers/access.ts'
 import { Refusals } from '../../../../../src/node/network/peers/refusals.ts'
 import { ValidatorSets } from '../../../../../src/node/replica/index.ts'

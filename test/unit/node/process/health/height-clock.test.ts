@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type CoreState, createState, type Input, type Output } from '../../../../../src/core/consensus/index.ts'
+import {
+  type CoreState,
+  createState,
+  type Input,
+  type Output,
+} from '../../../../../src/core/consensus/index.ts'
 import { HeightClock } from '../../../../../src/node/process/health/height-log.ts'
 import { thresholdsOf } from '../../../../../src/core/quorum/index.ts'
 

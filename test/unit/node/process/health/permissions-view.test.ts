@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { permissionWarnings, withAllowlistHint } from '../../../../../src/node/process/health/permissions-view.ts'
+import {
+  permissionWarnings,
+  withAllowlistHint,
+} from '../../../../../src/node/process/health/permissions-view.ts'
 import { ValidatorSets } from '../../../../../src/node/replica/index.ts'
 import { aChain } from '../../network/signed-frames.ts'
 

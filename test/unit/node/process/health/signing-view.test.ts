@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Attendance, attendanceBlocksMax } from '../../../../../src/node/process/health/attendance.ts'
 import type { Contact } from '../../../../../src/node/process/health/presence.ts'
-import { ownSigning, type SigningSources, signingOf } from '../../../../../src/node/process/health/signing-view.ts'
+import {
+  ownSigning,
+  type SigningSources,
+  signingOf,
+} from '../../../../../src/node/process/health/signing-view.ts'
 import { thresholdsOf } from '../../../../../src/core/quorum/index.ts'
 import type { Block, Finalization } from '../../../../../src/core/types/index.ts'
 

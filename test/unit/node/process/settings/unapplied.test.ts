@@ -5,7 +5,11 @@ import { type TestContext, test } from 'node:test'
 import { defaultLimits } from '../../../../../src/core/codec/index.ts'
 import { type Flags, loadSettings, optionKeys, reloadSettings } from '../../../../../src/state/home/config.ts'
 import { homePaths } from '../../../../../src/state/home/home-paths.ts'
-import { awaitingRestart, idleOptions, overriddenOptions } from '../../../../../src/node/process/settings/unapplied.ts'
+import {
+  awaitingRestart,
+  idleOptions,
+  overriddenOptions,
+} from '../../../../../src/node/process/settings/unapplied.ts'
 import { tempDir } from '../../../../support/scope.ts'
 
 /** The settings at the start, and after config.yaml has changed. */

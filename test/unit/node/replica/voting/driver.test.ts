@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { rulesOf } from '../../../../../src/core/codec/index.ts'
-import { createState, type HeightContext, type RestoredHeight } from '../../../../../src/core/consensus/index.ts'
+import {
+  createState,
+  type HeightContext,
+  type RestoredHeight,
+} from '../../../../../src/core/consensus/index.ts'
 import { Mempool } from '../../../../../src/core/mempool/index.ts'
 import { InvariantBroken } from '../../../../../src/util/assert.ts'
 import { HeldBatches } from '../../../../../src/node/replica/blocks/held-batches.ts'

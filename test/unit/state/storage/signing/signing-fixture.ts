@@ -1,5 +1,9 @@
 // A record in memory whose file can be cut and whose writes can fail, and requests to sign.
-import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../../../../src/core/codec/index.ts'
+import {
+  encodePoolCommitmentBody,
+  encodeProposalBody,
+  encodeVoteBody,
+} from '../../../../../src/core/codec/index.ts'
 import { sha256 } from '../../../../../src/core/crypto/native/index.ts'
 import {
   type RecordFile,

@@ -14,8 +14,19 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { Level } from 'level'
 import { checkDatabase } from '../../../../../src/node/check/check.ts'
-import { ChainStore, LevelStore, OldDatabase, type StorageError } from '../../../../../src/state/storage/index.ts'
-import { allOf, blockBatchKey, heightKey, indexPageKey, kinds } from '../../../../../src/state/storage/keys.ts'
+import {
+  ChainStore,
+  LevelStore,
+  OldDatabase,
+  type StorageError,
+} from '../../../../../src/state/storage/index.ts'
+import {
+  allOf,
+  blockBatchKey,
+  heightKey,
+  indexPageKey,
+  kinds,
+} from '../../../../../src/state/storage/keys.ts'
 import { listKey } from '../../../../../src/state/storage/values/references.ts'
 import { aMessage, ChainBuilder } from '../../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../../support/memory-store.ts'
