@@ -1,8 +1,7 @@
 """Send, sign, wait for, consume and verify the messages of a DISEQ network. docs/guides/python.md is the guide."""
 
-from ._async_client import AsyncClient
-from ._client import Client
-from ._delivery import Delivery
+from ._client.asynchronous import AsyncClient
+from ._client.blocking import Client
 from ._errors import (
     AbortedError,
     BusyError,
@@ -17,15 +16,16 @@ from ._errors import (
     WaitTimeoutError,
 )
 from ._items import Cursor, Entry, Item, Progress, Skipped
-from ._json import read_json
+from ._json.read import read_json
 from ._messages import Message, Position, Sent
-from ._replica import AsyncReplica, Replica, replicate
-from ._replica_core import Comparison, ReplicaStatus
-from ._replica_queries import Applied
-from ._replica_sql import ReplicaError
-from ._signing import Sender
-from ._table_digest import digest_tables
-from ._verify import Trust
+from ._proofs.delivery import Delivery
+from ._proofs.trust import Trust
+from ._replica.core import Comparison, ReplicaStatus
+from ._replica.queries import Applied
+from ._replica.replica import AsyncReplica, Replica, replicate
+from ._replica.sql import ReplicaError
+from ._replica.table_digest import digest_tables
+from ._sending.signing import Sender
 
 __all__ = [
     'AbortedError',

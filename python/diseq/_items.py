@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._json import json_error_of, read_json
+from ._json.read import json_error_of, read_json
 
 Cursor = dict[str, Any]
 """Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""

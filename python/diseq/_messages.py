@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import takewhile
 from typing import Any, overload
 
-from ._write_json import write_json
+from ._json.write import write_json
 
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.

@@ -154,7 +154,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(taken, [*ALL, None])
 
     async def test_an_unattended_request_ends_by_itself_or_with_aclose(self) -> None:
-        with mock.patch('diseq._reading._UNATTENDED_SECONDS', 0.05):
+        with mock.patch('diseq._reading.reading._UNATTENDED_SECONDS', 0.05):
             request = await self.time_out(self.consume(FROZEN))
         await asyncio.wait([request], timeout=PATIENCE_SECONDS)
         self.assertTrue(request.cancelled())

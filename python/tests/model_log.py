@@ -15,7 +15,7 @@ from unittest import mock
 
 import diseq
 from diseq import Entry, Message, Progress
-from diseq._replica_keys import TAG, hash_of_key
+from diseq._replica.keys import TAG, hash_of_key
 
 VECTORS = Path(__file__).parents[2] / 'test' / 'vectors'
 TRUST = diseq.Trust(json.loads((VECTORS / 'signed-messages.json').read_text())['genesis'])

@@ -15,8 +15,8 @@ from test_offline import VECTORS
 
 import diseq
 from diseq import AsyncClient, Message, Trust
-from diseq._connections import MAX_CONNECTIONS
-from diseq._sending import GRACE_SECONDS
+from diseq._sending.sending import GRACE_SECONDS
+from diseq._transport.connections import MAX_CONNECTIONS
 
 A, B = Message(b'a'), Message(b'b')
 MANY = [Message(b'%d' % number) for number in range(256)]
@@ -195,21 +195,21 @@ class Async(unittest.IsolatedAsyncioTestCase):
     async def test_a_send_that_waits_for_a_sign_has_its_timeout_and_close_names_it(self) -> None:
         client = self.reader
         client._failover.busy_timeout = 0
-        with mock.patch('diseq._proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
+        with mock.patch('diseq._proofs.proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
             signing = asyncio.create_task(client.sign(A, diseq.Sender()))
             await asyncio.sleep(0)
             with self.assertRaises(diseq.DeadlineError) as late:
                 await client.send(A, timeout=0.01)
             self.assertFalse(late.exception.may_become_final)
             results = asyncio.gather(signing, client.send(B), return_exceptions=True)
-            with mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0.1), self.assertRaises(diseq.Error) as caught:
+            with mock.patch('diseq._sending.sending._MIN_CLOSE_SECONDS', 0.1), self.assertRaises(diseq.Error) as caught:
                 await client.close()
         self.assertEqual(caught.exception.ids, [B.id])
         self.assertEqual([type(each) for each in await results], [diseq.AbortedError] * 2)
 
     async def test_a_sign_that_fails_or_is_cancelled_holds_up_no_later_one(self) -> None:
         sign = partial(self.reader.sign, sender=diseq.Sender())
-        with mock.patch('diseq._proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
+        with mock.patch('diseq._proofs.proofs.Proofs._find_expiry', lambda _: asyncio.Event().wait()):
             first = asyncio.create_task(sign(A))
             await asyncio.sleep(0)
             await sign(Message('b', 'other', 1, 9))
@@ -231,7 +231,10 @@ class Async(unittest.IsolatedAsyncioTestCase):
         calls = first, client.send_many(stalling()), client.wait(B), read(last=9), read()
         results = asyncio.gather(*calls, return_exceptions=True)
         await until(lambda: self.node.held_count >= 4)
-        with mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0.3), self.assertRaises(diseq.WaitTimeoutError) as caught:
+        with (
+            mock.patch('diseq._sending.sending._MIN_CLOSE_SECONDS', 0.3),
+            self.assertRaises(diseq.WaitTimeoutError) as caught,
+        ):
             await client.close()
         self.assertCountEqual(caught.exception.ids, [MANY[0].id, A.id])
         *errors, items = await asyncio.wait_for(results, PATIENCE_SECONDS)
@@ -327,7 +330,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(vars(errors[0]).keys(), vars(errors[1]).keys())
 
     async def test_calls_that_fail_with_one_unexpected_error_each_report_their_own_messages(self) -> None:
-        with mock.patch('diseq._writer.Writer._write', side_effect=MemoryError()):
+        with mock.patch('diseq._sending.writer.Writer._write', side_effect=MemoryError()):
             errors: Any = await asyncio.gather(self.client.send(A), self.client.send(B), return_exceptions=True)
         self.assertEqual([(type(each), each.unsent) for each in errors], [(MemoryError, [A]), (MemoryError, [B])])
 
@@ -358,7 +361,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_consumer_keeps_the_cursor_that_it_was_given(self) -> None:
         cursor = {'height': 'the first'}
-        with mock.patch('diseq._reading.Consumer', side_effect=LookupError) as consumer:
+        with mock.patch('diseq._reading.reading.Consumer', side_effect=LookupError) as consumer:
             items = self.reader.consume('log', cursor=cursor)
             cursor['height'] = 'another'
             with self.assertRaises(LookupError):
@@ -391,7 +394,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertLessEqual(self.node.held_count, 2 * MAX_CONNECTIONS)
 
     # Otherwise, on a slow machine, the first waits would ask again before the last have started.
-    @mock.patch('diseq._waiting._HOLD_SECONDS', PATIENCE_SECONDS)
+    @mock.patch('diseq._sending.waiting._HOLD_SECONDS', PATIENCE_SECONDS)
     async def test_only_the_first_waits_hold_a_connection_for_long(self) -> None:
         waits = []
         for message in MANY[:20]:

@@ -198,7 +198,7 @@ class Http(unittest.TestCase):
     def test_a_call_that_retries_for_long_warns_once(self) -> None:
         responses = iter([503] * 6 + [200])
         url = self.serve(lambda _: (next(responses), {'retry-after': '0'}, {}))
-        with mock.patch('diseq._failover._QUIET_SECONDS', 0.6), self.assertLogs('diseq', 'WARNING') as logs:
+        with mock.patch('diseq._transport.failover._QUIET_SECONDS', 0.6), self.assertLogs('diseq', 'WARNING') as logs:
             Client(url).get('/v1/status')
         self.assertEqual(logs.output, [f'WARNING:diseq:{url} responded: HTTP 503; still retrying'])
 

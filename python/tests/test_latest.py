@@ -85,7 +85,7 @@ class Balancer(unittest.TestCase):
         node, trust = FakeNode(self), diseq.Trust(VECTORS['genesis'])
         with (
             mock.patch('fake_node._Handler.do_GET', respond),
-            mock.patch('diseq._proofs.verify', lambda _, text: json.loads(text)),
+            mock.patch('diseq._proofs.proofs.verify', lambda _, text: json.loads(text)),
         ):
             for heights in [9_000, 3], [3, 9_000], [3, 9_000, 9_000], [9_000, 3, 0], [0, 0, 9_000]:
                 turns = itertools.cycle(heights)

@@ -24,8 +24,8 @@ from diseq import (
     Sender,
     Trust,
     WaitTimeoutError,
-    _mistakes,
 )
+from diseq._sending import mistakes
 
 TRUST = Trust(VECTORS['genesis'])
 SIGNED = Sender().sign(Message('delivered', 'log', 1, 9), TRUST)
@@ -65,13 +65,13 @@ class Mistakes(unittest.TestCase):
             self.assert_refused(self.client, Message('a', name), f'write it as {NAMESPACES["right"]}$')
 
     def test_one_that_may_be_an_ordinary_name_gets_one_warning(self) -> None:
-        with mock.patch.object(_mistakes, '_has_warned', False), self.assertLogs('diseq') as logs:
+        with mock.patch.object(mistakes, '_has_warned', False), self.assertLogs('diseq') as logs:
             self.client.send_many(Message(text, NAMESPACES['ambiguous']) for text in 'ab')
         [warning] = logs.output
         self.assertRegex(warning, f'write it as {NAMESPACES["right"]}$')
 
     def test_other_namespaces_get_none(self) -> None:
-        with mock.patch.object(_mistakes, '_has_warned', False), self.assertNoLogs('diseq'):
+        with mock.patch.object(mistakes, '_has_warned', False), self.assertNoLogs('diseq'):
             self.client.send_many(Message('Dm', name) for name in [NAMESPACES['right'], *NAMESPACES['others']])
 
     def test_signing_with_an_expiry_needs_a_timestamp(self) -> None:
@@ -113,7 +113,7 @@ class Errors(unittest.TestCase):
 
         with (
             self.assertRaises(WaitTimeoutError),
-            mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0),
+            mock.patch('diseq._sending.sending._MIN_CLOSE_SECONDS', 0),
             Client(self.serve(respond), busy_timeout=0) as client,
         ):
             for call, kind in (

@@ -143,7 +143,7 @@ class Programs(unittest.TestCase):
     def test_an_interrupted_send_is_not_called_withdrawn_while_the_busy_loop_may_post_it(self) -> None:
         self.start("""
             import threading
-            from diseq._background import background, interrupted_by
+            from diseq._runtime.background import background, interrupted_by
             def interrupt():
                 raise KeyboardInterrupt
             has_returned = threading.Event()
@@ -160,8 +160,9 @@ class Programs(unittest.TestCase):
     def test_an_import_that_is_interrupted_during_an_acknowledgement_counts_each_message_once(self) -> None:
         self.start("""
             import threading
-            from diseq import Sent, _submission
-            from diseq._background import interrupted_by
+            from diseq import Sent
+            from diseq._sending import submission
+            from diseq._runtime.background import interrupted_by
             made, has_returned = [], threading.Event()
             def stalling(*fields):
                 made.append(fields)
@@ -171,7 +172,7 @@ class Programs(unittest.TestCase):
             def interrupt():
                 if len(made) == 4:
                     raise KeyboardInterrupt
-            _submission.Sent = stalling
+            submission.Sent = stalling
             try:
                 with interrupted_by(interrupt):
                     client.send_many(Message(str(each)) for each in range(5))
@@ -278,7 +279,7 @@ class Programs(unittest.TestCase):
 
     @unittest.skipUnless(find_spec('gevent'), 'gevent is not installed')
     def test_gevent_may_patch_after_the_first_call(self) -> None:
-        first_call = 'import diseq; from diseq._background import background; diseq.Client("http://a").close()'
+        first_call = 'import diseq; from diseq._runtime.background import background; diseq.Client("http://a").close()'
         patch = 'old = background(); from gevent import monkey; monkey.patch_all(); assert background() is not old'
         # gevent prints this at a fork if any thread is older than its patch.
         noise = r'Exception ignored in atfork .*gevent.*\nTraceback.*\n(  .*\n)+TypeError: .*_set_done.*\n'

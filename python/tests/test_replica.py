@@ -30,8 +30,8 @@ from model_log import (
 
 import diseq
 from diseq import Comparison, Entry, Message
-from diseq._json import json_error_of
-from diseq._outcomes import FIRST_DIGEST, canonical_json, next_digest
+from diseq._json.read import json_error_of
+from diseq._replica.outcomes import FIRST_DIGEST, canonical_json, next_digest
 
 
 class Outcomes(unittest.TestCase):
@@ -242,7 +242,7 @@ class Replicas(ReplicaCase):
             await asyncio.wait_for(replica._task, PATIENCE_SECONDS)
 
         asyncio.run(main())
-        with diseq.Client(node.url, trust=TRUST) as client, mock.patch('diseq._replica.threading') as threads:
+        with diseq.Client(node.url, trust=TRUST) as client, mock.patch('diseq._replica.replica.threading') as threads:
             threads.Event = threading.Event
             replica = diseq.replicate(client, self.open(), **options)
         threading.Thread(**threads.Thread.call_args.kwargs).start()
@@ -492,11 +492,11 @@ class Replicas(ReplicaCase):
 
             replica = self.start(log, self.open(file), apply=apply)
             replica.caught_up()
-            with mock.patch('diseq._replica_core._STALE_REPORT_SECONDS', math.inf):
+            with mock.patch('diseq._replica.core._STALE_REPORT_SECONDS', math.inf):
                 log.add(Message('slow', 'app'))
                 entered.wait()
                 self.assertEqual((replica.status.number, replica.status.height, replica.status.lag), (1, 1, 1))
-            with mock.patch('diseq._replica_core._STALE_REPORT_SECONDS', 0):
+            with mock.patch('diseq._replica.core._STALE_REPORT_SECONDS', 0):
                 self.assertIsNone(replica.status.lag)
                 self.assert_fails('timeout', submit, replica, 'b', 'k', 0.02)
                 self.assert_fails('timeout', lambda replica=replica: replica.caught_up(timeout=0.02))

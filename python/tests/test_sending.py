@@ -16,11 +16,11 @@ from fake_node import PATIENCE_SECONDS, FakeNode
 
 import diseq
 from diseq import AsyncClient, Client, Message
-from diseq._link import Link
-from diseq._positions import root_of
-from diseq._queue import Queue, QueueEntry
-from diseq._refusals import Refusals
-from diseq._submission import Submission
+from diseq._proofs.positions import root_of
+from diseq._sending.link import Link
+from diseq._sending.queue import Queue, QueueEntry
+from diseq._sending.refusals import Refusals
+from diseq._sending.submission import Submission
 from diseq._verifier.set_chains import height_of_link
 from diseq._verifier.trees import leaf_hash, levels_up, tree_root
 
@@ -110,7 +110,7 @@ class Repeats(unittest.TestCase):
         self.assertIsInstance(caught.exception.__cause__, diseq.BusyError)
 
 
-@mock.patch('diseq._sending._MIN_CLOSE_SECONDS', 0.3)
+@mock.patch('diseq._sending.sending._MIN_CLOSE_SECONDS', 0.3)
 class Close(unittest.TestCase):
     def setUp(self) -> None:
         self.node = FakeNode(self)

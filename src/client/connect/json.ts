@@ -1,4 +1,4 @@
-// Reads a message's JSON. test/vectors/message-json.json holds python/diseq/_json.py to the same values and refusals.
+// Reads a message's JSON. test/vectors/message-json.json holds python/diseq/_json/read.py to the same values and refusals.
 
 /** A result of `readJson`. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json }

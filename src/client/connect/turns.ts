@@ -3,7 +3,7 @@
 //
 // The connection cannot know whether a signed message will be sent. So the turn of `sign` lasts only until the program has
 // had the chance to send the result, and that `send` goes ahead of the calls that were made during the signing.
-// python/diseq/_turns.py does the same for asyncio.
+// python/diseq/_sending/turns.py does the same for asyncio.
 import type { OutgoingMessage } from '../json/replies.ts'
 
 type Namespace = string | undefined

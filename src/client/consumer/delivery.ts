@@ -1,5 +1,5 @@
 // Decides from proofs alone what has become of a signed message, so that its sender knows whether to send it again, to sign it
-// again, or neither (protocol N9). python/diseq/_delivery.py has the same rules.
+// again, or neither (protocol N9). python/diseq/_proofs/delivery.py has the same rules.
 import { cancelled, isPruned } from '../transport/errors.ts'
 import { escapeName } from '../transport/names.ts'
 import type { OutgoingMessage } from '../json/replies.ts'

@@ -1,6 +1,6 @@
 // Checks a message before it is signed, sealed, stored or sent, and converts it to JSON. A message that would go out
 // other than meant is an error. A column of the program's own gets a warning, because programs pass their rows.
-// python/diseq/_mistakes.py has the rules that apply to Python, whose messages cannot have other fields.
+// python/diseq/_sending/mistakes.py has the rules that apply to Python, whose messages cannot have other fields.
 import { sha256Hex } from '#crypto'
 import {
   bytesToHex,

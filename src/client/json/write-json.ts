@@ -1,4 +1,4 @@
-// Encodes a message's `json`. test/vectors/written-json.json holds python/diseq/_write_json.py to the same bytes.
+// Encodes a message's `json`. test/vectors/written-json.json holds python/diseq/_json/write.py to the same bytes.
 
 /** The deepest nesting that `readJson` accepts. */
 const depthMax = 64

@@ -1,5 +1,5 @@
 // The replica's own connection, which alone writes, and the program's, which the rules must not use.
-// python/diseq/_replica_connections.py is its counterpart.
+// python/diseq/_replica/connections.py is its counterpart.
 import { badDatabase } from './errors.ts'
 import type { DriverDatabase, SqliteDatabase } from './ports.ts'
 import { busyTimeoutMs, isBusy, Sql, unlessBusy } from './sql.ts'

@@ -1,5 +1,5 @@
 // The request keys of version 0. Releases before 0.10.0 stored each signed message in `diseq_requests`, and the log has no
-// trace of its key, so such a key is never signed again. python/diseq/_replica_earlier.py is its counterpart.
+// trace of its key, so such a key is never signed again. python/diseq/_replica/earlier.py is its counterpart.
 import { decodeEnvelope } from '../../core/codec/index.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import type { SignedMessage } from '../connect/index.ts'

@@ -1,6 +1,6 @@
 // Replaces SQLite's functions whose result can differ between replicas, including those of later versions, by ones that
 // throw. Unlike an authorizer, this also covers column defaults and arguments that come from data.
-// python/diseq/_replica_functions.py is its counterpart.
+// python/diseq/_replica/functions.py is its counterpart.
 import { connectionLike } from './connections.ts'
 import type { DriverDatabase, SqliteValue } from './ports.ts'
 import { Sql } from './sql.ts'

@@ -1,4 +1,4 @@
-// Request keys in the log (docs/reference/replica-formats.md). python/diseq/_replica_keys.py is its counterpart.
+// Request keys in the log (docs/reference/replica-formats.md). python/diseq/_replica/keys.py is its counterpart.
 import { sha256 } from '#crypto'
 import { fromHex } from '../../core/crypto/portable/hex.ts'
 import { assert } from '../../util/assert.ts'

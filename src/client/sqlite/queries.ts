@@ -1,4 +1,4 @@
-// What callers read from a replica's tables. python/diseq/_replica_queries.py is its counterpart.
+// What callers read from a replica's tables. python/diseq/_replica/queries.py is its counterpart.
 import { toHex } from '../../core/crypto/portable/hex.ts'
 import type { Cursor } from '../consumer/index.ts'
 import type { Digest } from './compare.ts'

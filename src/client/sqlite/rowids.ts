@@ -1,6 +1,6 @@
 // Keeps `VACUUM` from renumbering rows, after which the same rules would find other rows than at the other replicas. SQLite
 // renumbers only a table that has neither an INTEGER PRIMARY KEY nor an index, so each such table gets an empty index.
-// An authorizer could refuse `rowid`, but would miss the last inserted one. python/diseq/_replica_rowids.py is its counterpart.
+// An authorizer could refuse `rowid`, but would miss the last inserted one. python/diseq/_replica/rowids.py is its counterpart.
 import { ofApplication, quoted, type Sql } from './sql.ts'
 
 /** Any primary key is the rowid or has an index. */

@@ -1,5 +1,5 @@
 // Runs the program's rules for one message: its request key, `apply`, and the version of the rules.
-// python/diseq/_replica_rules.py is its counterpart.
+// python/diseq/_replica/rules.py is its counterpart.
 import { decodeKeyedContent, envelopeContentOf } from '../../core/codec/index.ts'
 import type { Entry } from '../connect/index.ts'
 import { consumedOf, textProperty } from '../connect/messages.ts'

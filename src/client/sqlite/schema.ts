@@ -1,4 +1,4 @@
-// The replica's tables, and their migration from releases before 0.10.0. python/diseq/_replica_schema.py has the same.
+// The replica's tables, and their migration from releases before 0.10.0. python/diseq/_replica/schema.py has the same.
 import { badDatabase } from './errors.ts'
 import type { Sql } from './sql.ts'
 

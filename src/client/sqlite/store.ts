@@ -1,4 +1,4 @@
-// Writes a replica's tables. python/diseq/_replica_store.py writes the same ones. Every decision is made from the tables
+// Writes a replica's tables. python/diseq/_replica/store.py writes the same ones. Every decision is made from the tables
 // within one transaction, so processes may share the file, and die at any point.
 import { assert } from '../../util/assert.ts'
 import type { Entry } from '../connect/index.ts'

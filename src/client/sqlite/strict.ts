@@ -1,5 +1,5 @@
 // Gives every driver the same settings, and refuses state that a restart would lose or that only a commit would check.
-// python/diseq/_replica_strict.py is its counterpart.
+// python/diseq/_replica/strict.py is its counterpart.
 import { badDatabase } from './errors.ts'
 import { replaceFunctions } from './functions.ts'
 import { keepRowids } from './rowids.ts'

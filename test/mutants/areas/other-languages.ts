@@ -1,11 +1,11 @@
 // Mutants of the Python client, and of the description from which other languages generate theirs.
 import type { Mutant } from '../index.ts'
 
-const queue = '../python/diseq/_queue.py'
-const writer = '../python/diseq/_writer.py'
-const link = '../python/diseq/_link.py'
-const duplicates = '../python/diseq/_duplicates.py'
-const positions = '../python/diseq/_positions.py'
+const queue = '../python/diseq/_sending/queue.py'
+const writer = '../python/diseq/_sending/writer.py'
+const link = '../python/diseq/_sending/link.py'
+const duplicates = '../python/diseq/_sending/duplicates.py'
+const positions = '../python/diseq/_proofs/positions.py'
 const consumer = '../python/diseq/_verifier/consumer.py'
 
 export default [

@@ -28,7 +28,7 @@ function adapted(text: string): string {
 const pythonPatches = [
   { file: 'diseq/_verifier/trust.py', from: "'eraBlocks': (8_192", to: "'eraBlocks': (8" },
   { file: 'diseq_verify.py', from: "'eraBlocks': (8_192", to: "'eraBlocks': (8" },
-  { file: 'diseq/_proofs.py', from: 'SIGNED_LIFE_BLOCKS = 8_192', to: 'SIGNED_LIFE_BLOCKS = 48' },
+  { file: 'diseq/_proofs/proofs.py', from: 'SIGNED_LIFE_BLOCKS = 8_192', to: 'SIGNED_LIFE_BLOCKS = 48' },
 ]
 
 /** Puts the genesis file and Python where the guides expect them. */

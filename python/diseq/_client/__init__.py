@@ -1,0 +1,1 @@
+"""The two public clients. `Client` runs an `AsyncClient` on a background thread."""

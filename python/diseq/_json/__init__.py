@@ -1,0 +1,1 @@
+"""A message's JSON, read and written exactly as the TypeScript client does."""

@@ -1,0 +1,1 @@
+"""Requests proofs from nodes, and verifies them against the genesis file (`trust`)."""

@@ -1,0 +1,1 @@
+"""Helpers for asyncio: tasks with deadlines, and the background event loop of the blocking client."""

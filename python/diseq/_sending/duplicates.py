@@ -1,0 +1,82 @@
+"""Tells a repeat, which a node would drop in silence, from the client's own resend and from the retry of a failed call.
+
+Only unsigned messages are checked. A signed message has a nonce of its own, so its repeat is always a retry.
+"""
+
+import math
+from collections import OrderedDict
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from .._messages import ENVELOPE_TAG, Message
+from .submission import Submission
+
+if TYPE_CHECKING:
+    from .queue import QueueEntry
+
+_MAX_RETRIES = 1_000_000
+
+
+class Duplicates:
+    def __init__(self, repeats_are_retries: bool) -> None:
+        self._repeats_are_retries = repeats_are_retries
+        # The `since` of each message that a failed call may have stored. The next call with its id is its retry.
+        self._failed: OrderedDict[str, int] = OrderedDict()
+
+    def admit(self, entry: QueueEntry, call: Submission, queued: Mapping[str, QueueEntry]) -> None:
+        """Notes which messages of a new entry retry a failed call, and which repeat a queued one or each other."""
+        ids = entry.open.keys()
+        for message_id in ids & self._failed.keys() if self._failed else ():
+            entry.earlier[message_id] = self._failed.pop(message_id)
+        known = (ids & queued.keys()) - entry.earlier.keys()
+        if not known and len(ids) == len(entry.messages):
+            return
+        seen: set[str] = set()
+        for index, message in enumerate(entry.messages, entry.start):
+            if self.is_judged(message) and (message.id in known or message.id in seen):
+                call.duplicates.add(index)
+            seen.add(message.id)
+        for message_id in known:
+            other = queued[message_id]
+            if self.is_judged(entry.open[message_id]):
+                del entry.open[message_id]
+            elif other.copies:
+                entry.earlier[message_id] = other.earlier.get(message_id, other.since)
+
+    def bound_of(self, entry: QueueEntry, message: Message, *, is_listed: bool = False) -> float:
+        """The message is a repeat if it is final below this height; or, if that is infinite, in any case.
+
+        `is_listed`: the last acknowledgement calls it a duplicate, which is decisive if no other request had it.
+        """
+        if not self.is_judged(message):
+            return 0
+        return entry.earlier.get(message.id, math.inf if is_listed and entry.copies == 1 else entry.since)
+
+    def has_retry(self, messages: Iterable[Message]) -> bool:
+        """Whether a failed call may have stored one of these messages, which are not queued yet."""
+        return bool(self._failed) and any(each.id in self._failed for each in messages)
+
+    def note_unanswered(self, entry: QueueEntry) -> None:
+        """Its call has failed."""
+        if entry.copies:
+            self._note((each, entry.since) for each in entry.open)
+        self._note(entry.earlier.items())
+
+    def note_expired(self, entry: QueueEntry, ids: Iterable[str]) -> None:
+        """These messages have left the queue with an unknown outcome."""
+        self._note((each, entry.earlier.get(each, entry.since)) for each in ids)
+
+    def note_acknowledged(self, call: Submission) -> None:
+        """The call has failed after these messages, so its caller may repeat all of it."""
+        start = max(0, call.sent_count - _MAX_RETRIES)
+        for end, since in call.sinces:
+            self._note((each.id, since) for each in call.slots[start:end])
+            start = max(start, end)
+
+    def is_judged(self, message: Message) -> bool:
+        return not (self._repeats_are_retries or message.data.startswith(ENVELOPE_TAG))
+
+    def _note(self, sinces: Iterable[tuple[str, int]]) -> None:
+        self._failed.update(sinces)
+        while len(self._failed) > _MAX_RETRIES:
+            self._failed.popitem(last=False)

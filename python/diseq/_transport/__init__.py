@@ -1,0 +1,1 @@
+"""HTTP requests: to one node (`node`), and with failover among several (`failover`)."""
