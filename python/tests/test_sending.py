@@ -17,8 +17,9 @@ from fake_node import PATIENCE_SECONDS, FakeNode
 import diseq
 from diseq import AsyncClient, Client, Message
 from diseq._proofs.positions import root_of
+from diseq._sending.entry import QueueEntry
 from diseq._sending.link import Link
-from diseq._sending.queue import Queue, QueueEntry
+from diseq._sending.queue import Queue
 from diseq._sending.refusals import Refusals
 from diseq._sending.submission import Submission
 from diseq._verifier.set_chains import height_of_link

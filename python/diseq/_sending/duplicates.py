@@ -6,13 +6,10 @@ Only unsigned messages are checked. A signed message has a nonce of its own, so 
 import math
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING
 
 from .._messages import ENVELOPE_TAG, Message
+from .entry import QueueEntry
 from .submission import Submission
-
-if TYPE_CHECKING:
-    from .queue import QueueEntry
 
 _MAX_RETRIES = 1_000_000
 

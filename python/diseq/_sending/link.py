@@ -7,7 +7,7 @@ import re
 import secrets
 import time
 from collections import OrderedDict
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from .._errors import DeniedError, RefusedError, VerificationError, busy, checking
 from .._messages import MAX_REQUEST_BYTES
@@ -17,12 +17,7 @@ from .._transport.node import Node, Request, identity_of
 from .._verifier.refusals import demand
 from .._verifier.responses import Response, is_not_there
 from .._verifier.strict_json import base64_of, list_of
-
-if TYPE_CHECKING:
-    from .queue import QueueEntry
-
-# The client tries another node if nothing settles for this long. The time doubles with each such move.
-STALL_SECONDS, MAX_STALL_SECONDS = 5.0, 60.0
+from .entry import QueueEntry
 
 
 class Watermark(NamedTuple):

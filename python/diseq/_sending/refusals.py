@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 from .._errors import BusyError, DeniedError, Error, RefusedError, busy, copy_of, namespace_stopped, outcome_unknown
 from .._messages import MAX_REQUEST_BYTES
-from .._transport.failover import SHORT_PAUSE_SECONDS, Failover, RoundError, is_invalid, retry_time_of
+from .._transport.failover import SHORT_PAUSE_SECONDS, STALL_SECONDS, Failover, RoundError, is_invalid, retry_time_of
 from .._transport.node import Node
-from .link import STALL_SECONDS, Link
-from .queue import Queue, QueueEntry
+from .entry import QueueEntry
+from .link import Link
+from .queue import Queue
 
 _STILL_PENDING = 'has earlier messages of this client that are not final yet'
 

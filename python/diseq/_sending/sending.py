@@ -12,9 +12,10 @@ from .._proofs.proofs import Proofs
 from .._runtime.tasks import Calls
 from .._transport.failover import Failover, warn_of_ids
 from .._transport.node import Node
+from .entry import QueueEntry
 from .link import Anchor
 from .lookups import Lookups
-from .queue import Queue, QueueEntry
+from .queue import Queue
 from .submission import Stream, Submission
 from .turns import Turn, Turns
 from .waiting import Waits

@@ -12,9 +12,10 @@ from .._messages import Position
 from .._runtime.tasks import Calls, Sharing
 from .._transport.failover import POLL_SECONDS, Failover
 from .._transport.node import Node
+from .entry import QueueEntry
 from .link import Anchor
 from .lookups import OPEN_STATES, Lookups, States, is_rejected
-from .queue import Queue, QueueEntry
+from .queue import Queue
 
 # How long one node may hold a lookup. It may be cut off, so the next lookup goes to another.
 _HOLD_SECONDS = 2

@@ -7,9 +7,10 @@ from itertools import accumulate, takewhile
 
 from .._errors import Error, RefusedError, busy, rejection
 from .._messages import MAX_REQUEST_MESSAGES
+from .entry import QueueEntry
 from .link import Anchor, Link
 from .lookups import Lookups, States, is_rejected
-from .queue import Queue, QueueEntry, is_expired
+from .queue import Queue, is_expired
 
 
 class Watcher:

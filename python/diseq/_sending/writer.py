@@ -29,13 +29,14 @@ from .._errors import BusyError, Error, RefusedError, VerificationError, aborted
 from .._messages import MAX_REQUEST_BYTES, to_json
 from .._runtime.background import log
 from .._runtime.tasks import Work
-from .._transport.failover import POLL_SECONDS, Failover, is_invalid, retry_time_of
+from .._transport.failover import MAX_STALL_SECONDS, POLL_SECONDS, STALL_SECONDS, Failover, is_invalid, retry_time_of
 from .._transport.node import BALANCER_TRIES, Node, Request
 from .._verifier.responses import Response
 from .._verifier.tasks import stop
-from .link import MAX_STALL_SECONDS, STALL_SECONDS, Anchor, Link
+from .entry import QueueEntry
+from .link import Anchor, Link
 from .lookups import Lookups
-from .queue import Queue, QueueEntry
+from .queue import Queue
 from .refusals import Refusals
 from .submission import Submission
 from .watcher import Watcher

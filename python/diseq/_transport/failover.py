@@ -24,6 +24,8 @@ from .node import Node, Request
 T = TypeVar('T')
 
 POLL_SECONDS = 0.25
+# The sender tries another node if nothing settles for this long. The time doubles with each such move.
+STALL_SECONDS, MAX_STALL_SECONDS = 5.0, 60.0
 # A node is probed after this much silence. It counts as frozen if it has not responded by the time that another node
 # has, which is asked later by the head start. So a slow link or a busy client makes no node look frozen.
 _SILENCE_SECONDS, _HEAD_START_SECONDS, _PROBE_SECONDS = 0.6, 0.8, 5
