@@ -3,7 +3,7 @@
 import copy
 import socket
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -199,7 +199,7 @@ def sentence_of(refusal: Refused, *parts: str) -> str:
 
 
 @contextmanager
-def checking(node: str | None = None) -> Iterator[None]:
+def checking(node: str | None = None) -> Generator[None]:
     """Turns the verifier's refusals into the package's errors."""
     try:
         yield
@@ -210,7 +210,7 @@ def checking(node: str | None = None) -> Iterator[None]:
 
 
 @contextmanager
-def waiting() -> Iterator[None]:
+def waiting() -> Generator[None]:
     """Records on the error that ends a wait, of whatever class, whether the messages may still become final."""
     try:
         yield
@@ -224,7 +224,7 @@ def waiting() -> Iterator[None]:
 
 
 @contextmanager
-def reading_arguments() -> Iterator[None]:
+def reading_arguments() -> Generator[None]:
     """Turns the verifier's refusals into ValueError."""
     try:
         yield

@@ -5,7 +5,7 @@ from typing import Any
 
 from ._json.read import json_error_of, read_json
 
-Cursor = dict[str, Any]
+type Cursor = dict[str, Any]
 """Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""
 
 
@@ -82,6 +82,7 @@ class Progress:
     """How many later blocks the node reports; 0 once the consumer has caught up. Older nodes give None until then."""
 
 
+# Not a `type` statement, because `isinstance(value, Item)` would then raise TypeError.
 Item = Entry | Skipped | Progress
 
 

@@ -21,8 +21,8 @@ MAX_REQUEST_BYTES = 1_000_000
 ENVELOPE_TAG = b'\x0ediseq/1/signed'
 ENVELOPE_BYTES = 111
 
-_Data = str | bytes | bytearray | memoryview
-_ABSENT: Any = object()
+type _Data = str | bytes | bytearray | memoryview
+_ABSENT = sentinel('_ABSENT')
 
 
 @dataclass(frozen=True, init=False)
@@ -51,7 +51,7 @@ class Message:
     ) -> None: ...
     def __init__(
         self,
-        data: _Data = _ABSENT,
+        data: _Data | _ABSENT = _ABSENT,
         namespace: str | None = None,
         timestamp: int = 0,
         expires_at: int | None = None,

@@ -13,7 +13,7 @@ from typing import Any
 
 import diseq
 
-Call = dict[str, Any]
+type Call = dict[str, Any]
 
 OUTCOMES = {
     KeyboardInterrupt: 'aborted',

@@ -22,7 +22,7 @@ import diseq
 import diseq_verify
 from diseq import Client, Message, Trust
 
-Response = tuple[int, dict[str, str], object]
+type Response = tuple[int, dict[str, str], object]
 MESSAGE = Message(b'a')
 
 

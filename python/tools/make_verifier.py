@@ -8,10 +8,12 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 SOURCES, TARGET = ROOT / 'diseq/_verifier', ROOT / 'diseq_verify.py'
 # pip checks the version for the package, but nothing does for a copy of the file.
-VERSION_CHECK = """
+VERSION_CHECK = """import sys
+
 if sys.version_info < (3, 15):
     print(f'diseq-verify requires Python 3.15 or newer, but this is {sys.version.split()[0]}.', file=sys.stderr)
-    sys.exit(2)"""
+    sys.exit(2)
+"""
 
 
 class Module:
@@ -74,15 +76,16 @@ def generate() -> str:
     names = [name for _, name in libraries] + [name for module in modules.values() for name in module.names()]
     if repeated := sorted({name for name in names if names.count(name) > 1}):
         sys.exit(f'the modules share one namespace, and these names have two meanings: {", ".join(repeated)}')
-    imports = [f'import {name}' for source, name in libraries if not source]
+    imports = [f'import {name}' for source, name in libraries if not source and name != 'sys']
     for library in dict.fromkeys(source for source, _ in libraries if source):
         imports.append(f'from {library} import {", ".join(name for source, name in libraries if source == library)}')
     head = [
         '#!/usr/bin/env python3',
         '# Generated from python/diseq/_verifier by python/tools/make_verifier.py. Do not edit.',
         f'"""{modules["main"].doc}"""',
-        *imports,
+        # First, because an older Python lacks some of the imports.
         VERSION_CHECK,
+        *imports,
     ]
     tail = "if __name__ == '__main__':\n    sys.exit(main())\n"
     return '\n\n\n'.join(['\n'.join(head), *(module.section() for module in modules.values()), tail])

@@ -27,7 +27,9 @@ test('its generator notices a changed module, and a name that two modules define
 })
 
 test('it tells an older Python in one sentence that it is too old', { skip }, async (t) => {
-  const asOlder = 'import runpy, sys; sys.version_info = (3, 14); runpy.run_path(sys.argv[1])'
+  // Python 3.11 lacks `batched`, which the file imports.
+  const asOlder =
+    'import itertools, runpy, sys; sys.version_info = (3, 11); del itertools.batched; runpy.run_path(sys.argv[1])'
   const { code, err } = await runProgram(t, 'python3', ['-B', '-c', asOlder, pythonVerifier])
   assert.equal(code, 2)
   assert.match(err, /^diseq-verify requires Python 3\.15 or newer, but this is \S+\.\n$/)

@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import date
 from functools import cache, partial
 from inspect import isasyncgen
-from typing import Any, Literal, overload
+from typing import Any, Literal, Self, overload
 from weakref import WeakSet
 
 from .._errors import reading_arguments, timed_out, waiting
@@ -97,7 +97,7 @@ class AsyncClient:
         # balancer passes a read to a node that lags.
         self._written_height = 0
 
-    async def __aenter__(self) -> AsyncClient:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:

@@ -7,7 +7,7 @@ import sys
 import threading
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any, Literal, overload
+from typing import Any, Literal, Self, overload
 
 from .._errors import waiting
 from .._items import Cursor, Item
@@ -61,7 +61,7 @@ class Client:
         # The threads that are leaving a `with` block, each with its exception.
         self._exiting: dict[int, BaseException | None] = {}
 
-    def __enter__(self) -> Client:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:

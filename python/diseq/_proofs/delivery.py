@@ -2,7 +2,7 @@
 sign it again, or neither (protocol N9). src/client/consumer/delivery.ts has the same rules."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Callable, Collection, Generator, Iterable, Sequence
 from contextlib import aclosing, contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -16,7 +16,7 @@ from .._verifier.senders import verify_sender
 from .._verifier.subjects import escape_name
 from .proofs import SIGNED_LIFE_BLOCKS, Proofs
 
-Items = AsyncGenerator[Item]
+type Items = AsyncGenerator[Item]
 
 # How many proofs of single messages are requested at a time.
 _MAX_LOOKUPS = 16
@@ -82,7 +82,7 @@ class Search:
         return len(self.found) == len(self._ids)
 
     @contextmanager
-    def _noting_pruned(self) -> Iterator[None]:
+    def _noting_pruned(self) -> Generator[None]:
         try:
             yield
         except Error as error:

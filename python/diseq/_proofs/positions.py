@@ -16,7 +16,7 @@ from .trust import Trust
 
 _MAX_BLOCKS, _MAX_TREE_DEPTH = 256, 32
 
-Header = dict[str, Any]
+type Header = dict[str, Any]
 
 
 class Verifier:

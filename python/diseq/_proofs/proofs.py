@@ -5,7 +5,7 @@ import math
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .._errors import BusyError, RefusedError, VerificationError, checking
 from .._messages import Position
@@ -15,8 +15,6 @@ from .._transport.node import Node, Request
 from .._verifier.proofs import verify
 from .._verifier.refusals import demand
 from .trust import Trust, text_of
-
-T = TypeVar('T')
 
 # A signed message counts in this many blocks, which end at its expiry.
 SIGNED_LIFE_BLOCKS = 8_192
@@ -51,7 +49,7 @@ class Proofs:
             raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
         return proof, Position(proven['height'], proven['index'], message_id)
 
-    async def _until_caught_up(self, ask: Callable[[Node], Awaitable[T]]) -> T:
+    async def _until_caught_up[T](self, ask: Callable[[Node], Awaitable[T]]) -> T:
         """A 404 does not count while no node is ready and one has said in this call that it is behind (CL7)."""
         until = self._failover.patience().until
         misses: dict[str | None, RefusedError] = {}

@@ -14,7 +14,7 @@ from .._verifier.sent_json import original_json
 from .._verifier.strict_json import parse_json
 from .._verifier.trust import read_genesis
 
-Json = str | bytes | os.PathLike[str] | Mapping[str, Any]
+type Json = str | bytes | os.PathLike[str] | Mapping[str, Any]
 """A JSON object: parsed, as text, or the path of its file."""
 
 

@@ -1,7 +1,7 @@
 """Whether a waiting reader has a node that would give it the next block. Without one, its lag is unknown."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
@@ -10,7 +10,7 @@ from .._verifier.consumer import Consumer
 from .._verifier.pacing import Attempt
 from .._verifier.refusals import Refused
 
-_Ask = Callable[[Attempt], Awaitable[Any]]
+type _Ask = Callable[[Attempt], Awaitable[Any]]
 # A frozen node stops counting after this time, long before its request times out.
 _OVERDUE_SECONDS = 5
 
@@ -25,7 +25,7 @@ class Contact:
         self._current: set[object] = set()
 
     @contextmanager
-    def of_new_consumer(self) -> Iterator[None]:
+    def of_new_consumer(self) -> Generator[None]:
         """Follows the `consume` that is called in this block."""
         token = wanted_contact.set(self)
         try:

@@ -2,10 +2,10 @@
 
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 
-Watcher = Callable[[object, object], None]
+type Watcher = Callable[[object, object], None]
 
 _TOOL_NAME = 'diseq'
 # The others are reserved for debuggers, coverage, profilers and optimizers, and are taken only if these are in use.
@@ -16,7 +16,7 @@ _watchers: dict[int, Watcher] = {}
 
 
 @contextmanager
-def watching_calls(watcher: Watcher) -> Iterator[None]:
+def watching_calls(watcher: Watcher) -> Generator[None]:
     """Gives the watcher each function that this thread calls in the block, with its first argument."""
     monitoring, thread = sys.monitoring, threading.get_ident()
     with _lock:

@@ -6,7 +6,7 @@ src/client/sqlite/connections.ts is its counterpart.
 import os
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -24,7 +24,7 @@ from .sql import (
     text_of,
 )
 
-Open = Callable[[], 'sqlite3.Connection']
+type Open = Callable[[], sqlite3.Connection]
 
 # What a program can add to a connection that changes the results of the same SQL.
 _CUSTOMIZATIONS = (
@@ -78,7 +78,7 @@ class Connections:
                 self.own.close()
 
     @contextmanager
-    def reading(self) -> Iterator[sqlite3.Connection]:
+    def reading(self) -> Generator[sqlite3.Connection]:
         """A connection for short reads, which do not wait for `apply` unless the database is in memory."""
         with self._reader_lock if self._file else self.lock:
             if not self._file or self._reader:
@@ -88,7 +88,7 @@ class Connections:
                     yield db
 
     @contextmanager
-    def scanning(self) -> Iterator[sqlite3.Connection]:
+    def scanning(self) -> Generator[sqlite3.Connection]:
         """A connection for a long read. A schema may need the functions and collations that `open` has added."""
         if not self._file or self._is_custom:
             with self.lock:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from itertools import count
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 lazy import sqlite3
 
 from .._errors import AbortedError, WaitTimeoutError
@@ -25,8 +25,6 @@ from .requests import Host
 from .sql import ReplicaError, is_busy
 from .steps import Pause
 from .store import Application, Store
-
-T = TypeVar('T')
 
 # Neither a signal that reaches another thread nor a node's return interrupts a wait, so waits are short.
 WAKE_SECONDS = 0.25
@@ -150,7 +148,7 @@ class ReplicaCore:
         while isinstance(pause := self._poll(prune, deadline, attempts), Pause):
             yield min(pause.seconds, busy_pause(next(attempts)))
 
-    def _unless_applying(self, work: Callable[[], T], patience: float) -> tuple[T] | None:
+    def _unless_applying[T](self, work: Callable[[], T], patience: float) -> tuple[T] | None:
         """Runs work that needs the replica's own connection; None if that is not free within `patience` seconds."""
         self._require_same_process()
         if not self.lock.acquire(timeout=patience):
@@ -161,7 +159,7 @@ class ReplicaCore:
             self.lock.release()
             self._close_if_stopped()
 
-    def _outcomes_reader(
+    def _outcomes_reader[T](
         self, until: Callable[[Callable[[], list[Applied] | None], Deadline], T], after: int | None, timeout: float
     ) -> Callable[[int], T]:
         """The `read` of the iterator that `outcomes` returns. `until` is the replica's way to wait."""
@@ -200,13 +198,13 @@ class ReplicaCore:
             raise RuntimeError('a replica does not survive a fork; close its database before, and call replicate after')
 
     @contextmanager
-    def _reading(self) -> Iterator[sqlite3.Connection]:
+    def _reading(self) -> Generator[sqlite3.Connection]:
         self._require_same_process()
         with self._connections.reading() as db:
             yield db
 
     @contextmanager
-    def _reading_unless_closed(self) -> Iterator[sqlite3.Connection]:
+    def _reading_unless_closed(self) -> Generator[sqlite3.Connection]:
         self._stop_with_client()
         if self._is_released and self._has_stopped():
             self._require_running()
@@ -273,7 +271,7 @@ class ReplicaCore:
         self._report = (None if end.lag is None else end.height + end.lag), end.height
         self._page_start = None
 
-    def _poll(self, find: Callable[[], T | None], deadline: Deadline, busy_attempts: Iterator[int]) -> T | Pause:
+    def _poll[T](self, find: Callable[[], T | None], deadline: Deadline, busy_attempts: Iterator[int]) -> T | Pause:
         """The result of `find`, or else the longest pause before it is called again."""
         self._require_same_process()
         try:
@@ -286,7 +284,7 @@ class ReplicaCore:
             self._restore_given()
         return Pause(min(deadline.left(self._busy_count > 0), WAKE_SECONDS)) if found is None else found
 
-    def _find_without_waiting(self, find: Callable[[], T | None]) -> T | None:
+    def _find_without_waiting[T](self, find: Callable[[], T | None]) -> T | None:
         """A database in memory has no second connection to read on."""
         if not self._connections.is_in_memory:
             return find()

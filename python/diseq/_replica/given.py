@@ -6,7 +6,7 @@ and a row factory misses a query without rows. So the calls of the rules' own th
 
 import gc
 import operator
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from types import BuiltinMethodType, MethodDescriptorType
@@ -36,7 +36,7 @@ class GivenConnection:
         self._count = next((each.cache_info for each in gc.get_referents(given) if hasattr(each, 'cache_info')), None)
 
     @contextmanager
-    def unused(self, messages: int = 0) -> Iterator[None]:
+    def unused(self, messages: int = 0) -> Generator[None]:
         """Raises ReplicaError `bad-database` if the rules, which run in this block, use the connection.
 
         For a backlog, it may raise UnwatchedUseError instead, but not twice in a row.
@@ -68,7 +68,7 @@ class GivenConnection:
         return True
 
     @contextmanager
-    def _watching(self) -> Iterator[None]:
+    def _watching(self) -> Generator[None]:
         is_used = False
 
         def watch(function: object, first: object) -> None:

@@ -7,7 +7,7 @@ import re
 from decimal import Decimal
 from typing import Any
 
-Outcome = Any
+type Outcome = Any
 """A JSON value: None, bool, int, float, str, a list or tuple of outcomes, or a dict from str to outcomes."""
 
 FIRST_DIGEST = bytes(32)

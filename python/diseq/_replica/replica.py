@@ -11,7 +11,7 @@ from contextlib import aclosing, closing, suppress
 from datetime import datetime
 from functools import partial
 from itertools import chain, count
-from typing import Any, TypeVar, overload
+from typing import Any, Self, overload
 lazy import sqlite3
 
 from .._client.asynchronous import AsyncClient
@@ -36,8 +36,6 @@ from .sql import BUSY_TIMEOUT_MS
 from .steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from .store import Application
 
-T = TypeVar('T')
-
 
 class Replica(ReplicaCore):
     """Applies messages in a thread of its own. Any thread may call its methods. Durations are in seconds."""
@@ -48,7 +46,7 @@ class Replica(ReplicaCore):
             items = client.consume(**self._range)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
-    def __enter__(self) -> Replica:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -188,7 +186,7 @@ class Replica(ReplicaCore):
         if self._ends:
             raise aborted()
 
-    def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
+    def _until[T](self, find: Callable[[], T | None], deadline: Deadline) -> T:
         # The event is taken before each poll, so that no change is missed in between.
         attempts, change = count(1), self._change
         while isinstance(found := self._poll(find, deadline, attempts), Pause):
@@ -209,7 +207,7 @@ class AsyncReplica(ReplicaCore):
         self._task.add_done_callback(self._stop_with_task)
         self._while_idle()
 
-    async def __aenter__(self) -> AsyncReplica:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -362,7 +360,7 @@ class AsyncReplica(ReplicaCore):
             self._retry_checkpoint()
             self._task.get_loop().call_later(WAKE_SECONDS, self._while_idle)
 
-    async def _off_loop(self, work: Callable[[], T]) -> T:
+    async def _off_loop[T](self, work: Callable[[], T]) -> T:
         """A database in memory has only the program's connection, which belongs to the event loop's thread."""
         result: T = work() if self._connections.is_in_memory else await in_thread(work)
         return result
@@ -374,7 +372,7 @@ class AsyncReplica(ReplicaCore):
         self._close_if_stopped()
         self._notify()
 
-    async def _unless_stopped(self, work: Work[T], deadline: Deadline | None = None) -> T:
+    async def _unless_stopped[T](self, work: Work[T], deadline: Deadline | None = None) -> T:
         call = asyncio.create_task(work)
         try:
             while not call.done():
@@ -390,7 +388,7 @@ class AsyncReplica(ReplicaCore):
         self._change.set()
         self._change = asyncio.Event()
 
-    async def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
+    async def _until[T](self, find: Callable[[], T | None], deadline: Deadline) -> T:
         attempts = count(1)
         while isinstance(found := self._poll(find, deadline, attempts), Pause):
             with suppress(asyncio.TimeoutError):

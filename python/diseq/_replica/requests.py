@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 lazy import sqlite3
 
 from .._errors import Error
@@ -21,9 +21,8 @@ from .sql import ReplicaError, row_of, text_of
 from .steps import Latest, OwnerOf, Pause, Send, Sign, Step, Until
 from .store import Application
 
-T = TypeVar('T')
 # Returns the outcome as canonical JSON once the replica has it. No such text is empty.
-_Find = Callable[['sqlite3.Connection'], str | None]
+type _Find = Callable[[sqlite3.Connection], str | None]
 
 _RESIGNING_PAUSE_SECONDS = 0.05
 _AT_VERSION_0 = (
@@ -71,7 +70,7 @@ class Request:
         earlier = yield from self._earlier()
         return (yield from self._settle_earlier(earlier) if earlier else self._settle())
 
-    def _until(self, find: Callable[[sqlite3.Connection], T | None]) -> Until:
+    def _until[T](self, find: Callable[[sqlite3.Connection], T | None]) -> Until:
         def read() -> T | None:
             with self._host.reading() as db:
                 if (found := find(db)) is None:

@@ -4,9 +4,9 @@ src/client/sqlite/rules.ts is its counterpart.
 """
 
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 lazy import sqlite3
 
 from .._items import Entry
@@ -18,11 +18,9 @@ from .outcomes import Outcome, canonical_json
 from .sql import ReplicaError, bad_database, rows_of
 from .strict import Strictness
 
-T = TypeVar('T')
-
-Apply = Callable[['sqlite3.Connection', Entry], Outcome]
-Init = Callable[['sqlite3.Connection'], object]
-Owner = Callable[['sqlite3.Connection', str], str | None]
+type Apply = Callable[[sqlite3.Connection, Entry], Outcome]
+type Init = Callable[[sqlite3.Connection], object]
+type Owner = Callable[[sqlite3.Connection, str], str | None]
 
 
 class Program(NamedTuple):
@@ -46,7 +44,7 @@ class Rules:
         self._functions.close()
 
     @contextmanager
-    def running(self) -> Iterator[None]:
+    def running(self) -> Generator[None]:
         """For a block that calls `init` or `outcome_of` in an open transaction. It first checks the database, as
         another process or a rollback has left it."""
         with self._strictness.guard():
@@ -106,7 +104,7 @@ class Rules:
     def _apply(self, entry: Entry, content: bytes) -> str:
         return canonical_json(self._call(self._program.apply, _entry_with(entry, content)))
 
-    def _call(self, rule: Callable[..., T], *arguments: object) -> T:
+    def _call[T](self, rule: Callable[..., T], *arguments: object) -> T:
         self._functions.refusal = ''
         try:
             return rule(self._db, *arguments)

@@ -1,6 +1,6 @@
 """What the parts of a replica that use a connection share."""
 
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Any
 lazy import sqlite3
@@ -66,7 +66,7 @@ def text_of(value: object) -> str:
 
 
 @contextmanager
-def snapshot(db: sqlite3.Connection) -> Iterator[None]:
+def snapshot(db: sqlite3.Connection) -> Generator[None]:
     """Reads one state of the database, although others commit, and keeps no change."""
     try:
         row_of(db, 'SAVEPOINT diseq_snapshot')
@@ -78,7 +78,7 @@ def snapshot(db: sqlite3.Connection) -> Iterator[None]:
 
 
 @contextmanager
-def at_once(db: sqlite3.Connection) -> Iterator[None]:
+def at_once(db: sqlite3.Connection) -> Generator[None]:
     """Fails instead of waiting for a lock, because SQLite's wait ignores the caller's timeout."""
     (timeout,) = row_of(db, 'PRAGMA busy_timeout')
     try:

@@ -41,4 +41,4 @@ class Pause(NamedTuple):
     seconds: float
 
 
-Step = Until | Sign | Send | OwnerOf | Latest | Pause
+type Step = Until | Sign | Send | OwnerOf | Latest | Pause

@@ -4,7 +4,7 @@ Every decision is made from the tables within one transaction, so processes may 
 """
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from typing import NamedTuple, NoReturn
 lazy import sqlite3
@@ -228,7 +228,7 @@ class Store:
         return bad_database(f'{name} must not commit or roll back; use a savepoint')
 
     @contextmanager
-    def _transaction(self, db: sqlite3.Connection, *, is_urgent: bool = False) -> Iterator[None]:
+    def _transaction(self, db: sqlite3.Connection, *, is_urgent: bool = False) -> Generator[None]:
         """With `is_urgent`, it fails instead of waiting for another writer."""
         if db.in_transaction:
             raise bad_database('the connection has an open transaction; commit it, and do not pass autocommit=False')

@@ -4,7 +4,7 @@ src/client/sqlite/strict.ts is its counterpart.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager, suppress
 lazy import sqlite3
 
@@ -76,7 +76,7 @@ class Strictness:
             raise bad_database('SQLite cannot reset LIKE during a query; finish every query first')
 
     @contextmanager
-    def guard(self) -> Iterator[None]:
+    def guard(self) -> Generator[None]:
         """Keeps the rules from ending the transaction, so that an attempt leaves the database intact."""
         self._may_have_changed, self._may_write_rules = True, False
         self._db.set_authorizer(self._authorize)

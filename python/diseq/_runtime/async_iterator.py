@@ -3,17 +3,15 @@
 import asyncio
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .._verifier.iterators import ReadAhead
-
-T = TypeVar('T')
 
 # How long a backlog may keep the event loop's other tasks from running.
 _SLICE_SECONDS = 0.002
 
 
-class AsyncResumableIterator(AsyncGenerator[T, Any]):
+class AsyncResumableIterator[T](AsyncGenerator[T, Any]):
     """The counterpart of `ResumableIterator`, with the same arguments. Unlike a native asynchronous generator, it is
     not closed with the event loop on which it first ran."""
 

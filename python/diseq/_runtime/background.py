@@ -15,17 +15,14 @@ import selectors
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import TypeVar
 
 from .._errors import AbortedError
 from .._verifier.private_loop import PrivateLoop
 from .tasks import Work, ignore_outcome
-
-T = TypeVar('T')
 
 _logger = logging.getLogger('diseq')
 
@@ -42,7 +39,7 @@ _logging_threads: set[tuple[int, int]] = set()
 # By process, the loop of the calling thread if any, whether Python is shutting down, and how threads are started.
 # gevent and eventlet change the latter, and a loop from before their patching no longer works.
 # A child keeps its parent's, whose finalizers would close connections that the parent still uses.
-_Key = tuple[int, 'Background | None', bool, object]
+type _Key = tuple[int, Background | None, bool, object]
 _backgrounds: dict[_Key, Background] = {}
 
 
@@ -58,7 +55,7 @@ def log(level: int, text: str) -> None:
 
 
 @contextmanager
-def interrupted_by(check: Callable[[], object]) -> Iterator[None]:
+def interrupted_by(check: Callable[[], object]) -> Generator[None]:
     """Calls `check` from time to time while this thread blocks in a call. If it raises, the call is cancelled."""
     token = _check.set(check)
     try:
@@ -84,7 +81,7 @@ class Background:
         if not self._without_thread:
             threading.Thread(target=self._serve, name='diseq', daemon=True).start()
 
-    def run(self, work: Work[T]) -> T:
+    def run[T](self, work: Work[T]) -> T:
         """Blocks until the work has ended. An interruption, such as Ctrl-C, cancels it."""
         tasks: list[asyncio.Task[T]] = []
 

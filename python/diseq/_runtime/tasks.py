@@ -4,14 +4,12 @@ import asyncio
 import math
 from collections.abc import Callable, Coroutine, Hashable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from .._errors import Error, aborted, copy_of, timed_out
 from .._verifier.tasks import stop
 
-T = TypeVar('T')
-
-Work = Coroutine[Any, Any, T]
+type Work[T] = Coroutine[Any, Any, T]
 
 
 def require_timeout(timeout: float) -> float:
@@ -27,7 +25,7 @@ class Calls:
         self._url_awaited_by = url_awaited_by
         self._tasks: set[asyncio.Task[Any]] = set()
 
-    def start(self, work: Work[T]) -> asyncio.Task[T]:
+    def start[T](self, work: Work[T]) -> asyncio.Task[T]:
         """A task that `abort` cancels."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
@@ -35,7 +33,7 @@ class Calls:
         task.add_done_callback(ignore_outcome)
         return task
 
-    async def run(self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
+    async def run[T](self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
         """However the call ends, its work has ended too. Raises DeadlineError `grace` seconds after the timeout."""
         task = self.start(work)
         try:
@@ -65,7 +63,7 @@ class Sharing:
     def __init__(self) -> None:
         self._running: dict[Hashable, _Shared] = {}
 
-    async def join(self, key: Hashable, work: Callable[[], Work[T]]) -> T:
+    async def join[T](self, key: Hashable, work: Callable[[], Work[T]]) -> T:
         key = asyncio.get_running_loop(), key
         shared = self._running.get(key)
         if shared is None or shared.task.done():

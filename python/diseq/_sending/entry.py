@@ -15,7 +15,7 @@ from .submission import Submission
 # Any other pause concerns all that the client sends to a node.
 _PAUSES_OF_NAMESPACE = ('pool-full', 'over-quota')
 
-EntryState = Literal['queued', 'written', 'acknowledged', 'unknown']
+type EntryState = Literal['queued', 'written', 'acknowledged', 'unknown']
 """The state of an entry in the queue. Protocol rule CL13 has the transitions, and TypeScript has the same type.
 
 - queued: no request can have stored its messages.

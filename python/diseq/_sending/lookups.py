@@ -19,7 +19,7 @@ from .._verifier.strict_json import base64_of
 from .link import Anchor, Link
 from .queue import Queue
 
-States = dict[str, dict[str, Any]]
+type States = dict[str, dict[str, Any]]
 """By message id."""
 
 # `unproven` is the client's own state, for a final message whose proof did not fit the response.

@@ -181,7 +181,7 @@ class Queue:
         parts = [entry.part(*ends) for ends in pairwise(sorted({0, *cuts, len(entry.messages)}))]
 
         def replaced(entries: Iterable[QueueEntry]) -> OrderedDict[QueueEntry, None]:
-            return OrderedDict.fromkeys(new for old in entries for new in (parts if old is entry else [old]))
+            return OrderedDict.fromkeys(*(parts if old is entry else [old]) for old in entries)
 
         assert self.link is not None
         self.entries, self.link.due = replaced(self.entries), replaced(self.link.due)
@@ -251,7 +251,7 @@ class Queue:
 
     def stop(self, entries: Sequence[QueueEntry], cause: Error) -> None:
         """The entries may be stored, but no node takes them. They stay, because later ones must not overtake them."""
-        _report_unknown(cause, [each for entry in entries for each in self._unawaited(entry, entry.open)])
+        _report_unknown(cause, [*self._unawaited(entry, entry.open) for entry in entries])
         for entry in entries:
             entry.move_to('unknown')
             self.stopped[entry] = cause

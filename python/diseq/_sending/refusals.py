@@ -100,7 +100,7 @@ class Refusals:
 
     def _stop(self, entries: list[QueueEntry], cause: Error) -> None:
         stored = [each for each in entries if each.copies and each in self._queue.entries]
-        ids = [each for entry in stored for each in entry.open]
+        ids = [*entry.open for entry in stored]
         is_over_quota = any(each.code == 'over-quota' for each in entries[0].refusals.values())
         for entry in entries:
             if entry.call and not (is_over_quota and entry.call.quota_timeout):

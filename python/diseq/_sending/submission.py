@@ -4,7 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any, Self
 
 from .._errors import Error, aborted, copy_of, duplicate
 from .._messages import Message, Room, Sent
@@ -13,8 +13,6 @@ from .._transport.failover import Failover
 from .groups import as_group
 from .mistakes import check
 from .turns import Turn
-
-L = TypeVar('L', bound='Ledger')
 
 
 class Ledger:
@@ -47,7 +45,7 @@ class Ledger:
             raise self.error or aborted()
         return self.slots[:-1]
 
-    def __enter__(self: L) -> L:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
@@ -86,7 +84,7 @@ class Submission(Ledger):
     """Its source is a list or a tuple, which `close` lets finish."""
     turn: Turn | None = None
     """Later calls wait for it until all its messages are queued."""
-    earlier: Mapping[str | None, asyncio.Future[None]] = {}
+    earlier: Mapping[str | None, asyncio.Future[None]] = frozendict()
     """What the messages of each namespace wait for before they are queued."""
     is_held = False
     """It is waiting for one of those."""

@@ -9,10 +9,11 @@ of the result goes ahead of the calls that were made during the signing. src/cli
 import asyncio
 import math
 from collections import OrderedDict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Generator, Iterable
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from typing import Self
 from weakref import WeakKeyDictionary
 
 from .._messages import Message
@@ -75,7 +76,7 @@ class Turns:
         return {namespace: turn.released() for namespace, turn in turns.items()}
 
     @contextmanager
-    def delaying_close(self) -> Iterator[None]:
+    def delaying_close(self) -> Generator[None]:
         self.unfinished.add(turn := self._take([]))
         try:
             yield
@@ -104,7 +105,7 @@ class Turn:
             line.blocking[self] = None
             line.open_count += 1
 
-    def __enter__(self) -> Turn:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -170,7 +171,7 @@ def _wake(waiter: asyncio.Future[None]) -> None:
 
 
 @contextmanager
-def within_turn() -> Iterator[None]:
+def within_turn() -> Generator[None]:
     """The calls in this block, and in its tasks, belong to the caller's turn. With their own they would wait for it."""
     token = _has_turn.set(True)
     try:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
@@ -70,7 +70,7 @@ class Waits:
         expired = {each: outcome_unknown(cause, [each]) for each, cause in self._queue.expired.items()}
         # Unlike the client's calls, this one is not aborted by another `close`.
         calls, deadline = Calls(self._failover.url_awaited_by), time.monotonic() + patience
-        with self._awaiting(each for entry in entries for each in entry.open) as wait:
+        with self._awaiting(*entry.open for entry in entries) as wait:
             try:
                 while count := len(wait.pending):
                     left = deadline - time.monotonic()
@@ -92,13 +92,13 @@ class Waits:
 
     def _skip_withdrawn(self, wait: _Wait, entries: Sequence[QueueEntry]) -> None:
         """The last request of a failed call may have shown that no node has its messages."""
-        for each in [each for entry in entries if not entry.copies for each in entry.open]:
+        for each in [*entry.open for entry in entries if not entry.copies]:
             if each in wait.pending and each not in self._queue.by_id:
                 del wait.pending[each]
                 self._release([each])
 
     @contextmanager
-    def _awaiting(self, ids: Iterable[str]) -> Iterator[_Wait]:
+    def _awaiting(self, ids: Iterable[str]) -> Generator[_Wait]:
         wait = _Wait(dict.fromkeys(ids, 'unknown'))
         self._queue.awaited.update(wait.pending.keys())
         for entry in filter(None, map(self._queue.by_id.get, wait.pending if self._queue.stopped else ())):

@@ -112,7 +112,7 @@ def _first(entries: Collection[QueueEntry], max_count: int) -> list[QueueEntry]:
 
 
 def _open_ids(entries: Iterable[QueueEntry]) -> list[str]:
-    return list({each: None for entry in entries for each in entry.open})
+    return list({**entry.open for entry in entries})
 
 
 def _ids_with(states: States, *names: str) -> list[str]:

@@ -273,7 +273,7 @@ class Writer:
             'since': min(each.lowest_since for each in entries),
             **({'group': 'true'} if entries[0].is_group else {}),
         }
-        messages = [message for entry in entries for message in entry.messages]
+        messages = [*entry.messages for entry in entries]
         request = Request('messages', query, list(map(to_json, messages)), link.identity, is_urgent=True)
         try:
             response = await self._post(link, request, entries)

@@ -6,7 +6,7 @@ import socket
 import ssl
 import sys
 import time
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncGenerator, Iterable
 from contextlib import asynccontextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any
@@ -32,7 +32,7 @@ class Connections:
         self._answered_at = -math.inf
 
     @asynccontextmanager
-    async def session(self, silence: float | None) -> AsyncIterator[aiohttp.ClientSession]:
+    async def session(self, silence: float | None) -> AsyncGenerator[aiohttp.ClientSession]:
         """For one request. If that fails, the other connections may be dead too, so later requests get new ones.
 
         Unless `silence` is None, it queues for a connection. It times out if no request succeeds for that long.

@@ -11,7 +11,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, TypeGuard, TypeVar
+from typing import Any, TypeGuard
 
 from .._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
 from .._runtime.background import log
@@ -20,8 +20,6 @@ from .._verifier.refusals import printable
 from .._verifier.responses import Response
 from .._verifier.tasks import stop
 from .node import Node, Request
-
-T = TypeVar('T')
 
 POLL_SECONDS = 0.25
 # The sender tries another node if nothing settles for this long. The time doubles with each such move.
@@ -83,7 +81,7 @@ class Failover:
         halfway = (now + deadline) / 2 if len(self.nodes) > 1 else math.inf
         return Patience(min(now + self.busy_timeout, deadline), min(now + quota_timeout, deadline), halfway)
 
-    async def run(
+    async def run[T](
         self, action: Callable[[Node], Awaitable[T]], *, last: Sequence[Node] = (), deadline: float = math.inf
     ) -> T:
         """Repeats rounds for `busy_timeout`, but not beyond `deadline`. Raises the most telling Error."""
@@ -98,7 +96,9 @@ class Failover:
                 raise failure.most_telling
             await asyncio.sleep(retry_at - time.monotonic())
 
-    async def round(self, action: Callable[[Node], Awaitable[T]], patience: Patience, last: Sequence[Node] = ()) -> T:
+    async def round[T](
+        self, action: Callable[[Node], Awaitable[T]], patience: Patience, last: Sequence[Node] = ()
+    ) -> T:
         """The result of the first node at which `action` succeeds. Tries the nodes of `last` after the others."""
         errors: list[Error] = []
         task = asyncio.current_task()

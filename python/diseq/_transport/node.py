@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
 import aiohttp
@@ -25,8 +25,6 @@ from .._verifier.refusals import Refused, printable
 from .._verifier.responses import Body, Misconfigured, Response, is_not_there, is_permanent, unreachable
 from .._verifier.tasks import in_thread
 from .connections import Connections
-
-T = TypeVar('T')
 
 # How often a request goes to a load balancer, to reach a certain node or one that accepts it.
 BALANCER_TRIES = 17
@@ -83,7 +81,7 @@ class Node(VerifierNode):
             raise Misconfigured('bad-reply', f'it {_redirection_of(response)}')
         return response
 
-    async def compute(self, size: int, work: Callable[..., T], *arguments: object) -> T:
+    async def compute[T](self, size: int, work: Callable[..., T], *arguments: object) -> T:
         def in_turn() -> T:
             with _turn_of_process.setdefault(os.getpid(), threading.Lock()):
                 return work(*arguments)

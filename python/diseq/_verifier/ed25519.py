@@ -1,7 +1,7 @@
 """Ed25519 by the rule of the document (cofactorless, strict encodings)."""
 
 import hashlib
-from functools import lru_cache
+from functools import cache, lru_cache
 
 P = 2**255 - 19
 L = 2**252 + 27742317777372353535851937790883648493
@@ -69,7 +69,7 @@ def key_point(key):
     return None if is_weak_key(key) else point_decode(key)
 
 
-@lru_cache(maxsize=None)
+@cache
 def native_verifier():
     """Verifies with `cryptography`, which is many times faster; None if that is not installed."""
     try:

@@ -1,7 +1,7 @@
 """Text files, in UTF-8 or, with a byte order mark as PowerShell writes it, in UTF-16."""
 
 import io
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Any, TextIO
 
@@ -12,7 +12,7 @@ NOT_TEXT = 'expected UTF-8, or UTF-16 with a byte order mark; save the file as U
 
 
 @contextmanager
-def as_text(file: Any) -> Iterator[TextIO]:
+def as_text(file: Any) -> Generator[TextIO]:
     """Decodes a buffered binary file."""
     start = file.peek(4)[:4]
     is_utf16 = start[:2] in (b'\xff\xfe', b'\xfe\xff')

@@ -6,6 +6,7 @@ import os
 import stat
 from contextlib import suppress
 from pathlib import Path
+from typing import Self
 
 from .refusals import demand, naming
 
@@ -56,7 +57,7 @@ class CursorFile:
     def __init__(self, name: str):
         self.name, self.path, self.lock, self.content = name, os.path.realpath(name), None, None
 
-    def __enter__(self) -> 'CursorFile':
+    def __enter__(self) -> Self:
         with naming(self.name):
             demand_roots_directory(self.name)
         folder = os.path.join(os.path.dirname(self.path), '.%s.lock' % os.path.basename(self.path))

@@ -1,8 +1,9 @@
 """An iterator that survives an interruption."""
 
 from collections.abc import Callable, Generator, Sequence
-from typing import Any, Generic, Optional, TypeVar
+from typing import Any, Generic, TypeVar
 
+# Python before 3.12 cannot parse `class C[T]`, and would then not get as far as reporting that it is too old.
 Value = TypeVar('Value')
 
 
@@ -13,7 +14,7 @@ class ReadAhead(Generic[Value]):
         self.count = 0
         self.is_running = False
         # The count at which the batch starts, and its items. It is None once the iterator has ended.
-        self.batch: Optional[tuple[int, Sequence[Value]]] = 0, []
+        self.batch: tuple[int, Sequence[Value]] | None = 0, []
 
     def needs_batch(self) -> bool:
         return self.batch is not None and self.count == self.batch[0] + len(self.batch[1])
@@ -27,7 +28,7 @@ class ReadAhead(Generic[Value]):
         return self.batch[1][self.count - self.batch[0]]
 
 
-class ResumableIterator(Generator[Value, Any, None]):
+class ResumableIterator(Generator[Value, Any]):
     """A generator that no error finishes. Any exception finishes a native generator, even a timeout or one from a signal
     handler, and its next call then looks like the regular end.
 
@@ -35,7 +36,7 @@ class ResumableIterator(Generator[Value, Any, None]):
     same count, it must start at the same item. `stop()` ends whatever an interrupted `read` has left running.
     """
 
-    def __init__(self, read: Callable[[int], Sequence[Value]], stop: Optional[Callable[[], object]] = None) -> None:
+    def __init__(self, read: Callable[[int], Sequence[Value]], stop: Callable[[], object] | None = None) -> None:
         self._read, self._stop, self._ahead = read, stop, ReadAhead[Value]()
 
     def __next__(self, _: object = None) -> Value:

@@ -8,7 +8,7 @@ import os
 import sys
 import threading
 from types import ModuleType
-from typing import Any, Optional
+from typing import Any
 
 
 class PrivateLoop:
@@ -29,7 +29,7 @@ class PrivateLoop:
         finally:
             self.swap()
 
-    def select(self, timeout: Optional[float] = None) -> list:
+    def select(self, timeout: float | None = None) -> list:
         self.swap()
         try:
             events = self.poll(timeout)

@@ -1,7 +1,6 @@
 """What a reader reads: a namespace, or a selection of names and patterns."""
 
 import re
-from typing import Optional
 
 from .refusals import Refused, demand, naming, quoted
 from .strict_json import namespace_of
@@ -60,7 +59,7 @@ def unescaped_pattern(text: object) -> object:
     return stem + '*' * text.endswith('*')
 
 
-def subject_of(namespace: Optional[str] = None, namespaces=None):
+def subject_of(namespace: str | None = None, namespaces=None):
     """What a reader's arguments select: a namespace, or a selection as a list."""
     if namespaces is not None:
         with naming('namespaces'):

@@ -2,13 +2,12 @@
 
 import re
 from collections.abc import Iterator
-from typing import Union
 
 from .refusals import quoted
 from .subjects import side_of
 
 
-def typo_warnings(subject: Union[str, list[str]], seen: set[str]) -> Iterator[str]:
+def typo_warnings(subject: str | list[str], seen: set[str]) -> Iterator[str]:
     """One for each doubtful name or pattern that matches none of the namespaces in `seen`."""
     for text in [subject] if isinstance(subject, str) else subject:
         if re.search(r'''^[\s\ufeff"']|[\s\ufeff"']$''', text) and all(side_of(text, name) for name in seen):
