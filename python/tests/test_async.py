@@ -219,6 +219,23 @@ class Async(unittest.IsolatedAsyncioTestCase):
             first.cancel()
             await asyncio.wait_for(last, PATIENCE_SECONDS)
 
+    async def test_close_ends_consumers_while_it_waits_for_a_sign(self) -> None:
+        async def read(**options: int) -> list[diseq.Item]:
+            return [each async for each in self.reader.consume('log', **options)]
+
+        expiry = asyncio.get_running_loop().create_future()
+        vars(self.reader).update(expiry=lambda **_: expiry)
+        readers = asyncio.gather(read(), read(last=9), return_exceptions=True)
+        await until(lambda: self.node.held_count >= 2)
+        signing = asyncio.create_task(self.reader.sign(A, diseq.Sender()))
+        closing = asyncio.create_task(self.reader.close())
+        items, error = await asyncio.wait_for(readers, PATIENCE_SECONDS)
+        self.assertEqual(([each.lag for each in items], type(error)), ([0], diseq.AbortedError))
+        self.assertFalse(closing.done())
+        expiry.set_result(9)
+        await closing
+        self.assertEqual(signing.result().expires_at, 9)
+
     async def test_close_ends_every_wait_and_leaves_the_client_usable(self) -> None:
         async def read(**options: int) -> list[diseq.Item]:
             return [each async for each in self.reader.consume('log', **options)]

@@ -436,6 +436,24 @@ class Replicas(ReplicaCase):
 
         asyncio.run(main())
 
+    def test_reads_on_while_the_clients_close_waits_for_a_running_call(self) -> None:
+        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append, 'owner': owner}
+
+        async def main() -> None:
+            client, expiry = diseq.AsyncClient(node.url, trust=TRUST), asyncio.get_running_loop().create_future()
+            vars(client).update(expiry=lambda **_: expiry)
+            async with diseq.replicate(client, self.open(), **options) as replica:
+                await asyncio.to_thread(wait_for, lambda: node.held_count == 1)
+                closing = asyncio.gather(client.sign(Message('a'), SENDER), client.close())
+                # `close` has cancelled the request for a page, and the replica repeats it.
+                await asyncio.to_thread(wait_for, lambda: node.held_count == 2)
+                await replica.caught_up(timeout=PATIENCE_SECONDS)
+                expiry.set_result(9)
+                await closing
+                await asyncio.wait_for(replica.join(), PATIENCE_SECONDS)
+
+        asyncio.run(main())
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 

@@ -21,7 +21,7 @@ from .._messages import MAX_REQUEST_MESSAGES, Message, Position, Sent, id_of, re
 from .._proofs.delivery import Delivery, check_deliveries
 from .._proofs.proofs import Proofs
 from .._proofs.trust import Trust
-from .._reading.reading import Closes, Reading, subject_of
+from .._reading.reading import Closes, Reading, is_for_replica, subject_of
 from .._runtime.async_iterator import AsyncResumableIterator
 from .._runtime.tasks import require_timeout
 from .._sending.groups import require_whole_groups
@@ -92,7 +92,8 @@ class AsyncClient:
         self._proofs = Proofs(self._failover, trust) if trust else None
         self._repeats_are_retries = repeats_are_retries
         self._sessions: dict[asyncio.AbstractEventLoop, Sending] = {}
-        self._closes = Closes()
+        # `close` stops the program's consumers at once, and replicas after their running calls of `submit`.
+        self._consumer_closes, self._replica_closes = Closes(), Closes()
         # The last block in which a message of this client is final. 'latest' is never below it, even if a load
         # balancer passes a read to a node that lags.
         self._written_height = 0
@@ -105,9 +106,12 @@ class AsyncClient:
 
     async def close(self) -> None:
         """Delivers the queued messages, waits until they are final, and closes the connections. A later call opens new
-        ones. Running sends finish, but take nothing more from an iterable that is no list or tuple. So do `sign`, with
-        the `send` of its result, and a replica's `submit`. Then other calls end with AbortedError, and a consumer
-        without `last` ends without an error.
+        ones.
+
+        Consumers end at once: with AbortedError if they have `last` or `until`, and otherwise without an error. Running
+        sends finish, but take nothing more from an iterable other than a list or a tuple. A running `sign` finishes
+        too, with the `send` of its result, and so does a replica's `submit`. Then replicas close, and all other calls
+        end with AbortedError.
 
         Raises an Error with `ids` if messages cannot become final, or if none has for `busy_timeout` (at least 10 s).
         """
@@ -292,7 +296,9 @@ class AsyncClient:
         # Tasks that were created before this call get to queue their messages.
         await asyncio.sleep(0)
         session = self._session()
-        await session.close(cause, partial(self._closes.add, exiting_thread))
+        self._consumer_closes.add(exiting_thread)
+        session.calls.cancel_reads()
+        await session.close(cause, partial(self._replica_closes.add, None))
         self._note_written([session.anchor.height])
         while ended := self._take_ended_session():
             await Sending(self._failover, self._proofs, ended.queue, ended.anchor).close(cause)
@@ -328,7 +334,8 @@ class AsyncClient:
         senders: str | os.PathLike[str] | None,
     ) -> Reading:
         trust = self._require_proofs('consume').trust
-        return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, until, senders)
+        closes = self._replica_closes if is_for_replica.get() else self._consumer_closes
+        return Reading(trust, self._nodes, closes, subject, cursor, first, since, last, until, senders)
 
     async def _next_page(self, reading: Reading) -> None:
         await reading.next_page(self._session().calls, self._written_height)

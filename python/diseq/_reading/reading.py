@@ -5,7 +5,8 @@ import copy
 import logging
 import math
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextvars import ContextVar
 from datetime import date
 from functools import partial
 from typing import Any, Literal
@@ -29,6 +30,18 @@ from .contact import wanted_contact
 # How long the request for a page goes on after its caller was interrupted. If it ended with the caller, a program with
 # a short timeout would never get a slow page, or get past a frozen node.
 _UNATTENDED_SECONDS = 5
+
+is_for_replica = ContextVar('is_for_replica', default=False)
+
+
+def for_replica[**P, T](consume: Callable[P, T]) -> Callable[P, T]:
+    """Wraps a client's `consume`. Its consumers then read on while `close` waits for `submit`, which needs them."""
+
+    def marked(*arguments: P.args, **options: P.kwargs) -> T:
+        with is_for_replica.set(True):
+            return consume(*arguments, **options)
+
+    return marked
 
 
 def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str | list[str]:
@@ -124,7 +137,7 @@ class Reading:
             self._expiry.cancel()
         if self._request is None or self._request.get_loop() is not loop:
             self.cancel()
-            self._request = calls.start(self._consumer.next_page())
+            self._request = calls.start_read(self._consumer.next_page())
         request = self._request
         try:
             await asyncio.wait([request])

@@ -19,6 +19,7 @@ from .._client.blocking import Client
 from .._errors import AbortedError, Error, aborted
 from .._items import Entry, Item, Progress
 from .._messages import Message, Sent
+from .._reading.reading import for_replica
 from .._runtime.async_iterator import AsyncResumableIterator
 from .._runtime.background import interrupted_by
 from .._runtime.tasks import Work
@@ -42,8 +43,9 @@ class Replica(ReplicaCore):
 
     def _run(self, client: Client) -> None:
         self._client, self._change = client, threading.Event()
+        self._consume = for_replica(client.consume)
         with self._contact.of_new_consumer():
-            items = client.consume(**self._range)
+            items = self._consume(**self._range)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
     def __enter__(self) -> Self:
@@ -136,7 +138,7 @@ class Replica(ReplicaCore):
                 return found[0]
             case Latest(cursor):
                 with interrupted_by(partial(self._require_time, deadline)):
-                    items = self._client.consume(namespaces=self._names, cursor=cursor, last='latest')
+                    items = self._consume(namespaces=self._names, cursor=cursor, last='latest')
                     return max((item.height for item in items), default=0)
             case Pause(seconds):
                 time.sleep(min(seconds, deadline.left()))
@@ -172,7 +174,7 @@ class Replica(ReplicaCore):
             time.sleep(busy_pause(self._busy_count))
         if self._needs_latest_height(end):
             self._notify()
-            with closing(self._client.consume(namespaces=self._names, first='latest')) as items:
+            with closing(self._consume(namespaces=self._names, first='latest')) as items:
                 self._latest_height = next((item.height for item in items), 0)
         self._end_page(end)
         self._notify()
@@ -201,8 +203,9 @@ class AsyncReplica(ReplicaCore):
     def _run(self, client: AsyncClient) -> None:
         self._client, self._change = client, asyncio.Event()
         self._prunings: set[asyncio.Task[None]] = set()
+        self._consume = for_replica(client.consume)
         with self._contact.of_new_consumer():
-            items = client.consume(**self._range)
+            items = self._consume(**self._range)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
         self._task.add_done_callback(self._stop_with_task)
         self._while_idle()
@@ -325,7 +328,7 @@ class AsyncReplica(ReplicaCore):
             return await self._client.send(message, timeout=deadline.left())
 
     async def _latest(self, step: Latest) -> int:
-        async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:
+        async with aclosing(self._consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:
             return max([item.height async for item in items], default=0)
 
     async def _follow(self, items: AsyncGenerator[Item]) -> None:
@@ -349,7 +352,7 @@ class AsyncReplica(ReplicaCore):
             await asyncio.sleep(busy_pause(self._busy_count))
         if self._needs_latest_height(end):
             self._notify()
-            async with aclosing(self._client.consume(namespaces=self._names, first='latest')) as items:
+            async with aclosing(self._consume(namespaces=self._names, first='latest')) as items:
                 item = await anext(items, None)
                 self._latest_height = item.height if item else 0
         self._end_page(end)
@@ -492,10 +495,10 @@ def replicate(
     application = Application(list(namespaces), program, open, first, last, first_version)
     _check(application, strict)
     if isinstance(client, AsyncClient):
-        asynchronous = AsyncReplica(client._closes, db, application, sender)
+        asynchronous = AsyncReplica(client._replica_closes, db, application, sender)
         asynchronous._run(client)
         return asynchronous
-    blocking = Replica(client._core._closes, db, application, sender)
+    blocking = Replica(client._core._replica_closes, db, application, sender)
     blocking._run(client)
     return blocking
 

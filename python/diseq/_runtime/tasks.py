@@ -24,6 +24,7 @@ class Calls:
     def __init__(self, url_awaited_by: Callable[[asyncio.Task[Any]], str]) -> None:
         self._url_awaited_by = url_awaited_by
         self._tasks: set[asyncio.Task[Any]] = set()
+        self._reads: set[asyncio.Task[Any]] = set()
 
     def start[T](self, work: Work[T]) -> asyncio.Task[T]:
         """A task that `abort` cancels."""
@@ -32,6 +33,17 @@ class Calls:
         task.add_done_callback(self._tasks.remove)
         task.add_done_callback(ignore_outcome)
         return task
+
+    def start_read[T](self, work: Work[T]) -> asyncio.Task[T]:
+        """A consumer's request for a page, which `cancel_reads` cancels too."""
+        self._reads.add(task := self.start(work))
+        task.add_done_callback(self._reads.remove)
+        return task
+
+    def cancel_reads(self) -> None:
+        """Wakes the waiting consumers. One that is not stopped repeats its request."""
+        for task in self._reads:
+            task.cancel()
 
     async def run[T](self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
         """However the call ends, its work has ended too. Raises DeadlineError `grace` seconds after the timeout."""

@@ -132,7 +132,7 @@ class Sending:
         self._writer.wake()
         return await self._waits.positions_of(ids, timeout)
 
-    async def close(self, cause: BaseException | None, stop_readers: Callable[[], object] = lambda: None) -> None:
+    async def close(self, cause: BaseException | None, stop_replicas: Callable[[], object] = lambda: None) -> None:
         """`cause` is the exception that is leaving a `with` block. It takes precedence, so failures are only logged."""
         queue, running = self.queue, list(self.queue.calls)
         is_interrupted = isinstance(cause, KeyboardInterrupt | asyncio.CancelledError)
@@ -142,7 +142,7 @@ class Sending:
             try:
                 unfinished = await self._await_turns(running, patience, is_interrupted)
             finally:
-                stop_readers()
+                stop_replicas()
             await self.calls.abort()
             has_stalled = unfinished is not None or await self._await_ends(running, patience, is_interrupted)
             failure = self._end_calls(running, patience) or unfinished
@@ -164,8 +164,8 @@ class Sending:
                 await node.connections.close()
 
     async def _await_turns(self, running: list[Submission], patience: float, is_interrupted: bool) -> Error | None:
-        """Cuts off the running calls, and lets `sign` and `submit` finish, which need other calls and a consumer. Adds
-        the calls that have started meanwhile to `running`. Returns an error if it gives up."""
+        """Cuts off the running calls, and lets `sign` and `submit` finish, which need other calls and the replica.
+        Adds the calls that have started meanwhile to `running`. Returns an error if it gives up."""
         for call in running:
             self._cut_off(call, is_interrupted)
         has_stalled = await self._await_ends(list(self.turns.unfinished), patience, is_interrupted)
