@@ -1,6 +1,8 @@
-"""Tells a repeat, which a node would drop in silence, from the client's own resend and from the retry of a failed call.
+"""Detects repeats: messages that the program has sent before, and that a node would silently drop as duplicates.
 
-Only unsigned messages are checked. A signed message has a nonce of its own, so its repeat is always a retry.
+Two kinds of duplicate are harmless, and must not fail a call: the client's own resend, and the program's retry of a
+failed call. Only unsigned messages are checked. A signed message has its own nonce, so sending it again is always a
+retry.
 """
 
 import math
@@ -17,12 +19,13 @@ _MAX_RETRIES = 1_000_000
 class Duplicates:
     def __init__(self, repeats_are_retries: bool) -> None:
         self._repeats_are_retries = repeats_are_retries
-        # The `since` of each message that a failed call may have stored. The next call with its id is its retry.
+        # For each message that a failed call may have stored: the lowest block that can contain it. The next call with
+        # that id counts as a retry.
         self._failed: OrderedDict[str, int] = OrderedDict()
 
     def admit(self, entry: QueueEntry, call: Submission, queued: Mapping[str, QueueEntry]) -> None:
         """Notes which messages of a new entry retry a failed call, and which repeat a queued one or each other."""
-        ids = entry.open.keys()
+        ids = entry.unsettled.keys()
         for message_id in ids & self._failed.keys() if self._failed else ():
             entry.earlier[message_id] = self._failed.pop(message_id)
         known = (ids & queued.keys()) - entry.earlier.keys()
@@ -30,13 +33,13 @@ class Duplicates:
             return
         seen: set[str] = set()
         for index, message in enumerate(entry.messages, entry.start):
-            if self.is_judged(message) and (message.id in known or message.id in seen):
+            if self.rejects_repeat_of(message) and (message.id in known or message.id in seen):
                 call.duplicates.add(index)
             seen.add(message.id)
         for message_id in known:
             other = queued[message_id]
-            if self.is_judged(entry.open[message_id]):
-                del entry.open[message_id]
+            if self.rejects_repeat_of(entry.unsettled[message_id]):
+                del entry.unsettled[message_id]
             elif other.copies:
                 entry.earlier[message_id] = other.earlier.get(message_id, other.since)
 
@@ -45,7 +48,7 @@ class Duplicates:
 
         `is_listed`: the last acknowledgement calls it a duplicate, which is decisive if no other request had it.
         """
-        if not self.is_judged(message):
+        if not self.rejects_repeat_of(message):
             return 0
         return entry.earlier.get(message.id, math.inf if is_listed and entry.copies == 1 else entry.since)
 
@@ -54,9 +57,10 @@ class Duplicates:
         return bool(self._failed) and any(each.id in self._failed for each in messages)
 
     def note_unanswered(self, entry: QueueEntry) -> None:
-        """Its call has failed."""
+        """Remembers the messages of an entry whose call has ended without an acknowledgement, so that a retry is
+        allowed."""
         if entry.copies:
-            self._note((each, entry.since) for each in entry.open)
+            self._note((each, entry.since) for each in entry.unsettled)
         self._note(entry.earlier.items())
 
     def note_expired(self, entry: QueueEntry, ids: Iterable[str]) -> None:
@@ -70,7 +74,8 @@ class Duplicates:
             self._note((each.id, since) for each in call.slots[start:end])
             start = max(start, end)
 
-    def is_judged(self, message: Message) -> bool:
+    def rejects_repeat_of(self, message: Message) -> bool:
+        """Whether sending this message a second time raises DuplicateError."""
         return not (self._repeats_are_retries or message.data.startswith(ENVELOPE_TAG))
 
     def _note(self, sinces: Iterable[tuple[str, int]]) -> None:

@@ -12,7 +12,8 @@ from .._transport.failover import POLL_SECONDS, STALL_SECONDS, Patience, retry_t
 from .._transport.node import Node
 from .submission import Submission
 
-# Any other pause concerns all that the client sends to a node.
+# A 429 or 503 with one of these codes pauses only the refused namespaces. With any other code, it pauses all writes to
+# the node.
 _PAUSES_OF_NAMESPACE = ('pool-full', 'over-quota')
 
 type EntryState = Literal['queued', 'written', 'acknowledged', 'unknown']
@@ -20,8 +21,8 @@ type EntryState = Literal['queued', 'written', 'acknowledged', 'unknown']
 
 - queued: no request can have stored its messages.
 - written: a request may have stored them, but no node has acknowledged them.
-- acknowledged: a node has done so.
-- unknown: they may be stored, but no node takes them. Later calls in their namespaces fail.
+- acknowledged: a node has acknowledged them.
+- unknown: they may be stored, but no node accepts them. Later calls in their namespaces fail.
 """
 
 
@@ -29,39 +30,43 @@ class QueueEntry:
     """Consecutive messages of one call, which fit one request."""
 
     copies = 0
-    """How many HTTP requests may have stored it."""
+    """How many HTTP requests may have stored these messages at a node."""
     since = 0
-    """No copy is in a lower block."""
+    """The lowest block height that can contain a copy which this entry has written. It is set at the first write."""
     blocks_close = False
-    """`close` waits for this entry: it was acknowledged, or its call failed but was not cancelled."""
+    """Whether `close` waits for this entry: a node has acknowledged it, or its call has failed but was not
+    cancelled."""
     has_failed = False
-    """Its call ended before the acknowledgement."""
-    # The other two states follow from `copies`.
+    """Whether the entry's call ended before any node had acknowledged the entry."""
+    # None stands for `queued` or `written`, which `state` derives from `copies`.
     _state: Literal['acknowledged', 'unknown'] | None = None
-    listed: Collection[str] = ()
-    """The ids that its first acknowledgement has listed as duplicates."""
+    listed_duplicates: Collection[str] = ()
+    """The ids that the first acknowledgement of this entry listed as duplicates."""
     refused_at = math.inf
     patience: Patience | None = None
-    """Starts once every address has refused it or has failed."""
+    """The deadlines for retrying this entry. They are set once every node has refused the entry or has failed."""
 
     def __init__(self, call: Submission, start: int, messages: list[Message]) -> None:
         self.call: Submission | None = call
-        """While that waits for the acknowledgement."""
+        """The call that is waiting for this entry. None once a node has acknowledged the entry, or the call has
+        ended."""
         self.is_group, self.created_at, self._call_key = call.is_group, time.monotonic(), call.key
         self.earlier: dict[str, int] = {}
-        """The `since` of the messages that earlier calls may have stored."""
+        """For each message that an earlier call may have stored, by id: the lowest block that can contain that copy."""
         self.refusals: dict[Node, Error] = {}
         self.rejections: dict[Node, Error] = {}
-        """The refusals that nodes have made after acknowledging it. A further acknowledgement does not lift them."""
+        """The errors of nodes that acknowledged this entry, and then reported that it cannot become final. Unlike other
+        refusals, these stay after a new acknowledgement."""
         self._set_messages(start, messages)
 
     def _set_messages(self, start: int, messages: list[Message]) -> None:
         self.start, self.messages, self.size = start, messages, sum(map(size_of, messages))
-        self.open = {each.id: each for each in messages}
-        """Those that are not settled."""
+        self.unsettled = {each.id: each for each in messages}
+        """The messages that may still need a resend, by id."""
         self.namespaces = {each.namespace for each in messages}
         self.keys: list[object] = [self._call_key, *self.namespaces]
-        """It must not overtake an entry with which it shares one."""
+        """The entry's call and namespaces. An entry is never sent before an earlier entry with which it shares a
+        key."""
 
     @property
     def state(self) -> EntryState:
@@ -73,7 +78,7 @@ class QueueEntry:
 
     @property
     def lowest_since(self) -> float:
-        """Infinite while no node can have one of its messages."""
+        """The lowest block that can contain one of the entry's messages. Infinite if no node can have any of them."""
         own = self.since if self.copies else math.inf
         return min(own, *self.earlier.values()) if self.earlier else own
 
@@ -84,21 +89,25 @@ class QueueEntry:
     def part(self, start: int, end: int) -> QueueEntry:
         part = copy.copy(self)
         part._set_messages(self.start + start, self.messages[start:end])
-        part.open = {each: message for each, message in part.open.items() if each in self.open}
-        part.earlier = {each: self.earlier[each] for each in part.open.keys() & self.earlier.keys()}
+        part.unsettled = {each: message for each, message in part.unsettled.items() if each in self.unsettled}
+        part.earlier = {each: self.earlier[each] for each in part.unsettled.keys() & self.earlier.keys()}
         part.refusals, part.rejections = dict(self.refusals), dict(self.rejections)
         return part
 
     def pause_end_at(self, node: Node) -> float:
+        """When the entry may be offered to this node again after a refusal: -inf if there was none, and inf for
+        never."""
         if (refusal := self.refusals.get(node)) is None:
             return -math.inf
         if refusal._is_recovering and self.state != 'unknown':
             return retry_time_of(refusal, POLL_SECONDS)
-        # An entry that may be stored outlives its call, and the refusal may end meanwhile.
+        # An entry that may be stored stays in the queue after its call has failed. So it is offered again periodically,
+        # in case the cause of the refusal has gone away.
         return retry_time_of(refusal, STALL_SECONDS if self.copies else math.inf)
 
     def pauses_node(self, node: Node) -> bool:
-        """Whether its pause at that node applies to all entries, and not only to those behind it."""
+        """Whether the node's refusal of this entry pauses all writes to that node, and not only the later entries that
+        share a key with this one."""
         return self.refusals[node].status in (429, 503) and self.refusals[node].code not in _PAUSES_OF_NAMESPACE
 
     def is_paused_at(self, node: Node) -> bool:

@@ -1,5 +1,8 @@
-"""A link is one run of one node. The client links only to nodes that have its anchor, the latest final block that it
-has heard of, so that it notices a rollback and can say how old each message is (docs/protocol.md, CL4 and CL8)."""
+"""Links, and the handshake that starts one. A link is a connection to one run of one node, and ends if that restarts.
+
+The client links only to a node that has its anchor, which is the latest final block that the client has seen. This lets
+it detect a rollback of the chain, and tell nodes how old each resent message is (docs/protocol.md, rules CL4 and CL8).
+"""
 
 import hashlib
 import itertools
@@ -21,7 +24,8 @@ from .entry import QueueEntry
 
 
 class Watermark(NamedTuple):
-    """As of this block, the messages of all tickets above `dropped` and up to `ticket` are final."""
+    """A node's report on its acknowledgements, which it numbers with tickets. As of block `height`, all messages with a
+    ticket above `dropped` and up to `ticket` are final."""
 
     ticket: int
     height: int
@@ -32,28 +36,34 @@ class Watermark(NamedTuple):
 class Link:
     watermark: Watermark | None = None
     max_bytes: float = MAX_REQUEST_BYTES
-    """Of a request. A refusal that names no message halves it."""
+    """The size limit for the next write. It is halved after a refusal that names no message, to isolate the culprit."""
     is_at_tip = True
-    """The node knew that it had the latest blocks. Any other may take a repeat for a new message."""
+    """Whether the node reported at the handshake that it has the latest blocks. A node that lags may accept a repeat as
+    a new message."""
     has_old_anchor = False
-    """The node was not at the tip, and may have caught up since its handshake."""
+    """Set after a write to a node that was lagging at its handshake. The node may have caught up since, so the
+    handshake is repeated before new messages are written."""
     has_unproven_rejection = False
-    """With a genesis file: set after an unproven rejection, so that the next call goes to another node."""
+    """Set if the client has a genesis file, and the node has failed a call without giving a proof. The node may be
+    faulty, so the next call goes to another one."""
     has_pruned = False
-    """The node says that it lacks the first blocks."""
+    """Whether the node reports that it no longer has the oldest blocks."""
 
     def __init__(self, node: Node, identity: str | None, tip_height: int) -> None:
         self.node, self.identity, self.tip_height = node, identity, tip_height
-        self.due: OrderedDict[QueueEntry, None] = OrderedDict()
+        self.unacknowledged: OrderedDict[QueueEntry, None] = OrderedDict()
         """The entries that the node has yet to acknowledge, in order."""
-        self.held: OrderedDict[QueueEntry, float] = OrderedDict()
-        """The others, with their tickets. The ticket is infinite if the node has given none."""
+        self.acknowledged: OrderedDict[QueueEntry, float] = OrderedDict()
+        """The unsettled entries that the node has acknowledged, each with its ticket. The ticket is infinite if the
+        response had none."""
         self.started_at = self.progress_at = self.checked_at = time.monotonic()
         self.request_ids = map(f'{secrets.token_hex(8)}/{{}}'.format, itertools.count(1))
-        """They name its writes, so that the node can tell if a proxy repeats one."""
+        """Unique ids for this link's writes, by which the node can detect that a proxy has replayed one."""
 
 
 class Anchor:
+    """The latest final block that the client has seen. It only moves forward."""
+
     height = 0
     _id: str | None = None
 
@@ -61,12 +71,14 @@ class Anchor:
         self._failover, self.verifier = failover, verifier
 
     def advance(self, height: int, block_id: str | None) -> None:
-        """To a block of the current link's node. With a genesis file, it must be verified."""
+        """Moves the anchor to a later block, which must come from the current link's node. With a genesis file, the
+        caller must have verified the block."""
         if height > self.height or (height == self.height and self._id is None):
             self.height, self._id = height, block_id
 
-    def note(self, link: Link, response: Response) -> None:
-        """Takes the watermark of a response of the current link's node."""
+    def note_watermark(self, link: Link, response: Response) -> None:
+        """Stores the watermark from a response of the current link's node. Without a genesis file, the client trusts
+        the node, so the watermark's block also advances the anchor."""
         text = response.headers.get('diseq-settled', '')
         if match := re.fullmatch('([0-9]{1,15})/([0-9]{1,15})/([0-9a-f]{64})/([0-9]{1,15})', text):
             link.watermark = Watermark(int(match[1]), int(match[2]), match[3], int(match[4]))
@@ -74,7 +86,8 @@ class Anchor:
                 self.advance(link.watermark.height, link.watermark.block_id)
 
     async def handshake(self, node: Node, identity: str | None = None) -> Link:
-        """Raises Error unless the node has the anchor. Its tip becomes the next one."""
+        """Returns a new link, and advances the anchor to the node's latest block. Raises Error if the node lacks the
+        current anchor block."""
         request = Request('status', node_id=identity, is_urgent=True)
         response = await self._failover.respond(node, request)
         status = node.body_of(request, response)
@@ -98,7 +111,8 @@ class Anchor:
         return _tip_of(link.node, await self._ask(link, 'status', {}))[0]
 
     async def id_at(self, link: Link, height: int) -> str:
-        """Of the node's block. It is verified if the client has the genesis file."""
+        """The id of the node's block at this height. With a genesis file, a block above the anchor is verified to be
+        final."""
         is_new = height > self.height
         proof = await self._ask(link, 'headers', {'from': height, 'limit': 1})
         with checking(link.node.url):
@@ -145,7 +159,7 @@ class Anchor:
 
 
 def _tip_of(node: Node, status: dict[str, Any]) -> tuple[int, str | None]:
-    """Raises Error."""
+    """The height and id of the latest final block in a node's status. Raises Error if the status is malformed."""
     height, block_id = status.get('finalHeight'), status.get('finalBlockId')
     if not (isinstance(height, int) and 0 <= height < 2**53):
         raise node.bad_reply()

@@ -1,4 +1,5 @@
-"""Asks a node for the states of messages. With a genesis file, a caller gets `final` only with a proof."""
+"""Asks a node for the states of messages, such as `pending` or `final`. With a genesis file, a proven lookup reports a
+message as `final` only after verifying its proof."""
 
 import asyncio
 import math
@@ -20,9 +21,10 @@ from .link import Anchor, Link
 from .queue import Queue
 
 type States = dict[str, dict[str, Any]]
-"""By message id."""
+"""A node's report on each message, by message id."""
 
-# `unproven` is the client's own state, for a final message whose proof did not fit the response.
+# The states in which a wait continues. `unproven` is set by the client, for a message that the node reports as final
+# but whose proof did not fit into the response.
 OPEN_STATES = ('unknown', 'pending', 'unproven')
 
 # A node of release 0.9.0 proves one message per request: this many in one lookup, and this many at a time.
@@ -40,7 +42,8 @@ class Lookups:
         return await self._ask(link.node, template, ids, 0, is_proven)
 
     async def at_node(self, node: Node, ids: Sequence[str], until: float = 0) -> States:
-        """Proven. The node may wait until `until` for all of the messages to settle."""
+        """Looks up messages at any node, with proofs if the client has a genesis file. The node may hold the request
+        until all messages have settled, but not beyond the time `until`."""
         return await self._ask(node, Request('messages/states'), ids, until, is_proven=True)
 
     async def _ask(self, node: Node, template: Request, ids: Sequence[str], until: float, is_proven: bool) -> States:
@@ -74,9 +77,10 @@ class Lookups:
             if link:
                 link.progress_at = -math.inf
             raise
-        # Any other node may be on a chain that was rolled back.
+        # Only the current link's node may advance the anchor. Other nodes have not passed the handshake, and so may be
+        # on a chain that was rolled back.
         if link and link is self._queue.link:
-            self._anchor.note(link, response)
+            self._anchor.note_watermark(link, response)
             for header in headers:
                 self._anchor.advance(header['height'], header['id'].hex())
             if self._proofs is None and final:
@@ -102,7 +106,8 @@ def is_rejected(state: dict[str, Any]) -> bool:
 
 
 def _body_of(node: Node, request: Request, response: Response) -> dict[str, Any]:
-    """A lookup is valid, so a node that calls it invalid must not keep the others from being asked."""
+    """Parses a lookup's response. The client's lookups are always valid, so a node that refuses one as invalid is
+    faulty. That becomes a `bad-reply` error, after which failover tries the next node."""
     try:
         return node.body_of(request, response)
     except RefusedError as error:
@@ -133,7 +138,7 @@ def _unproven(node: Node) -> VerificationError:
 
 
 def _id_of_state(state: object) -> object:
-    """None unless the state is well-formed."""
+    """The message id in a node's report, or None if the report is malformed."""
     match state:
         case {'state': 'final', 'id': found, 'height': int(), 'index': int()}:
             return found

@@ -1,7 +1,8 @@
-"""The messages that a client is responsible for, from their call until they are final or expired (O5).
+"""The messages that a client is responsible for, from their call until they are final or have expired
+(docs/protocol.md, rule O5). writer.py introduces the terms.
 
-A node preserves the order of the messages that it acknowledges, and each link starts at the head of this queue. So each
-node holds a prefix of the same sequence, and it does not matter whose batches reach a block first.
+A node preserves the order of the messages that it acknowledges, and each link starts at the head of this queue. So
+every node holds a prefix of the same sequence, and the order is the same whichever node's batches reach a block first.
 """
 
 import math
@@ -20,24 +21,26 @@ from .entry import QueueEntry
 from .link import Link
 from .submission import Submission
 
-# Once this much is written and not settled, later calls wait.
+# The send window: once this many bytes are written but not yet final, new entries wait. Each entry counts with a fixed
+# overhead.
 _WINDOW_BYTES, _BYTES_PER_ENTRY = 32 * 2**20, 400
 _MAX_EXPIRED = 100_000
 
 
 @dataclass
 class _Pause:
-    """What a pass over the link's due entries has found, if none of them could be sent."""
+    """Caches the result of a scan of the queue in which every unacknowledged entry was blocked. Until the pause ends,
+    only entries that were added after the scan need to be examined."""
 
     until: float = math.inf
     blocked: set[object] = field(default_factory=set)
-    """The keys of the paused entries, and of those behind them."""
+    """The ordering keys of the blocked entries. It also contains the link if all writes to its node are paused."""
     later: OrderedDict[QueueEntry, None] = field(default_factory=OrderedDict)
-    """The entries that were added since, and are not behind those."""
+    """The entries that were added after the scan, and share no key with a blocked entry."""
 
 
 class Queue:
-    """Has no task of its own, so an event loop that follows a closed one continues it."""
+    """Holds only data and runs no task, so if its event loop is closed, the next event loop can continue it."""
 
     def __init__(self, *, repeats_are_retries: bool) -> None:
         self.entries: OrderedDict[QueueEntry, None] = OrderedDict()
@@ -45,17 +48,20 @@ class Queue:
         self.calls: set[Submission] = set()
         self.awaited: Counter[str] = Counter()
         self.expired: OrderedDict[str, Error] = OrderedDict()
-        """The last messages that have expired with an unknown outcome, until a wait or `close` has raised that."""
+        """The most recent messages that have expired with an unknown outcome. Each is kept until `wait` or `close` has
+        reported it to the program."""
         self.stopped: dict[QueueEntry, Error] = {}
-        """The unknown entries with their errors, until a caller has them checked again."""
+        """The entries in the state `unknown`, each with the error that later calls in its namespaces get. A new send or
+        wait in such a namespace clears this, so that the nodes are asked again."""
         self.duplicates = Duplicates(repeats_are_retries)
         self.link: Link | None = None
-        self.left: dict[str | None, float] = {}
-        """When the client has left each node or address, since the last progress. A load balancer may have others."""
+        self.left_at: dict[str | None, float] = {}
+        """When the client left each node (by identity) or address (by URL). Cleared when the link's oldest entry
+        settles. Behind a load balancer, the client prefers a node that is not listed here."""
         self.progress_at, self.stall_seconds = -math.inf, STALL_SECONDS
         self._written_bytes = 0
         self._stopped_namespaces: set[str | None] = set()
-        # A long pause may collect thousands of calls, so a new call must not cause another pass over them.
+        # Thousands of calls may pile up during a long pause. This cache keeps each new call from rescanning them all.
         self._pause: _Pause | None = None
 
     def add(self, call: Submission, messages: list[Message]) -> None:
@@ -63,19 +69,19 @@ class Queue:
         self.duplicates.admit(entry, call, self.by_id)
         call.queued_count += len(messages)
         if self.link:
-            self.link.due[entry] = None
+            self.link.unacknowledged[entry] = None
         if self._pause and self._pause.blocked.isdisjoint([self.link, *entry.keys]):
             self._pause.later[entry] = None
         elif self._pause:
             self._pause.blocked.update(entry.keys)
         self.entries[entry] = None
         self._register(entry)
-        self.recheck(entry)
-        for message_id in self.expired.keys() & entry.open.keys() if self.expired else ():
+        self.retry_unknown(entry)
+        for message_id in self.expired.keys() & entry.unsettled.keys() if self.expired else ():
             del self.expired[message_id]
 
     def end(self, call: Submission, error: Exception | None = None) -> None:
-        """The caller stops waiting. Its messages are withdrawn, unless a node may have them."""
+        """Ends a call. Its unacknowledged messages are removed from the queue, unless a node may have stored them."""
         if call.has_ended:
             return
         self.calls.discard(call)
@@ -85,7 +91,7 @@ class Queue:
                 self.duplicates.note_unanswered(entry)
             entry.call, entry.has_failed = None, True
             entry.blocks_close = error is not None and not isinstance(error, AbortedError)
-            if not (entry.copies and entry.open):
+            if not (entry.copies and entry.unsettled):
                 self.remove(entry)
         call.queued.clear()
         if error and self.duplicates.has_retry(call.slots[call.queued_count : call.count]):
@@ -95,31 +101,39 @@ class Queue:
         call.end(error)
 
     def start(self, link: Link, earlier: Link | None = None) -> None:
-        """`earlier` is a link to the same run of the node, which still holds what it has acknowledged."""
+        """Makes `link` the current link, and schedules every entry for it. If `earlier` is a previous link to the same
+        run of the node, the entries that it has acknowledged are not sent again."""
         if earlier:
-            link.held.update((each, ticket) for each, ticket in earlier.held.items() if each in self.entries)
+            link.acknowledged.update(
+                (each, ticket) for each, ticket in earlier.acknowledged.items() if each in self.entries
+            )
             link.progress_at = earlier.progress_at
         self.resume()
-        self.link, link.due = link, OrderedDict.fromkeys(each for each in self.entries if each not in link.held)
+        self.link, link.unacknowledged = (
+            link,
+            OrderedDict.fromkeys(each for each in self.entries if each not in link.acknowledged),
+        )
 
-    def may_try_sibling(self, link: Link, error: Error) -> bool:
-        """Whether a load balancer at the link's address may have a node that has not had its turn. Before messages
-        count as too old, it is worth finding out whether there is a load balancer."""
+    def may_retry_balancer(self, link: Link, error: Error) -> bool:
+        """Whether to retry the link's address, because a load balancer there may lead to a node that has not been tried
+        yet. If the node has refused messages as too old, a retry is worthwhile even if a load balancer is only
+        suspected."""
         is_balanced = link.node.may_be_balanced() if error._min_since else link.node.is_balanced()
-        return is_balanced and link.identity not in self.left and len(self.left) < BALANCER_TRIES
+        return is_balanced and link.identity not in self.left_at and len(self.left_at) < BALANCER_TRIES
 
     def resume(self) -> None:
-        """Call it when a blocked entry may have become free, or an entry has been refused."""
+        """Discards the cached pause, so that `next_request` rescans the queue. Call it whenever an entry may have
+        become unblocked or has been refused."""
         self._pause = None
 
     @property
     def resume_at(self) -> float:
-        """When the first pause of an entry ends."""
+        """The earliest time at which a paused entry may be sent again."""
         return self._pause.until if self._pause else math.inf
 
-    def obstacles(self, link: Link, due: Iterable[QueueEntry]) -> Iterator[tuple[QueueEntry, QueueEntry | None]]:
-        """Each of these due entries, with the one that holds it up. That is itself if it is paused at the link's node,
-        or if it waits for room in the window."""
+    def with_blockers(self, link: Link, due: Iterable[QueueEntry]) -> Iterator[tuple[QueueEntry, QueueEntry | None]]:
+        """Yields each entry with the entry that blocks it, or with None if it can be sent. An entry is its own blocker
+        if the link's node has paused it, or if it is waiting for room in the send window."""
         blockers: dict[object, QueueEntry] = {}
         is_full = self._written_bytes >= _WINDOW_BYTES
         for entry in due:
@@ -134,29 +148,32 @@ class Queue:
                 blockers.update(dict.fromkeys(entry.keys, blocker))
             yield entry, blocker
 
-    def needs_verdict(self, entry: QueueEntry) -> bool:
-        """Whether its call must learn of a repeat, which only a node with the latest blocks can recognize."""
-        return entry.call is not None and any(map(self.duplicates.is_judged, entry.messages))
+    def needs_repeat_check(self, entry: QueueEntry) -> bool:
+        """Whether the entry's call must fail if one of its messages is a repeat. Such an entry may go only to a node
+        that has the latest blocks, because any other could miss the first copy."""
+        return entry.call is not None and any(map(self.duplicates.rejects_repeat_of, entry.messages))
 
     def next_request(self, link: Link) -> list[QueueEntry]:
+        """The entries for the next write: the oldest that are not blocked and fit into one request. A group gets a
+        request of its own."""
         request: list[QueueEntry] = []
         size = count = 0
         held_back: set[object] = set()
         if (now := time.monotonic()) >= self.resume_at:
             self.resume()
         pause = _Pause()
-        for entry, blocker in self.obstacles(link, self._pause.later if self._pause else link.due):
+        for entry, blocker in self.with_blockers(link, self._pause.later if self._pause else link.unacknowledged):
             if blocker:
                 pause.blocked.update(entry.keys)
                 if blocker is entry and (end := entry.pause_end_at(link.node)) > now:
                     pause.until = min(pause.until, end)
                     pause.blocked.update([link] if entry.pauses_node(link.node) else [])
                 continue
-            if not link.is_at_tip and (self.needs_verdict(entry) or not held_back.isdisjoint(entry.keys)):
+            if not link.is_at_tip and (self.needs_repeat_check(entry) or not held_back.isdisjoint(entry.keys)):
                 held_back.update(entry.keys)
                 continue
-            if entry.call is None and entry.is_divisible and len(entry.open) < len(entry.messages):
-                entry.messages = list(entry.open.values())
+            if entry.call is None and entry.is_divisible and len(entry.unsettled) < len(entry.messages):
+                entry.messages = list(entry.unsettled.values())
             size, count = size + entry.size, count + len(entry.messages)
             is_over = size > link.max_bytes or count > MAX_REQUEST_MESSAGES
             if request and (is_over or entry.is_group or request[0].is_group):
@@ -177,14 +194,15 @@ class Queue:
                 self.remove(entry)
 
     def split(self, entry: QueueEntry, *cuts: int) -> list[QueueEntry]:
-        """Replaces an entry that is due by its parts."""
+        """Replaces an unacknowledged entry with its parts, cut at these offsets. The parts keep its position in the
+        queue."""
         parts = [entry.part(*ends) for ends in pairwise(sorted({0, *cuts, len(entry.messages)}))]
 
         def replaced(entries: Iterable[QueueEntry]) -> OrderedDict[QueueEntry, None]:
             return OrderedDict.fromkeys(*(parts if old is entry else [old]) for old in entries)
 
         assert self.link is not None
-        self.entries, self.link.due = replaced(self.entries), replaced(self.link.due)
+        self.entries, self.link.unacknowledged = replaced(self.entries), replaced(self.link.unacknowledged)
         self.resume()
         self.stopped.pop(entry, None)
         self._unregister(entry)
@@ -193,10 +211,10 @@ class Queue:
         return parts
 
     def acknowledge(self, link: Link, entry: QueueEntry, ticket: float) -> None:
-        if not link.held:
+        if not link.acknowledged:
             link.progress_at = time.monotonic()
-        del link.due[entry]
-        link.held[entry], entry.refused_at, entry.patience = ticket, math.inf, None
+        del link.unacknowledged[entry]
+        link.acknowledged[entry], entry.refused_at, entry.patience = ticket, math.inf, None
         entry.refusals = dict(entry.rejections)
         self.stopped.pop(entry, None)
         if self._pause:
@@ -208,39 +226,41 @@ class Queue:
             entry.call, self.progress_at = None, time.monotonic()
 
     def revoke(self, link: Link, rejections: Mapping[QueueEntry, Error]) -> None:
-        """Takes back entries that the link's node has acknowledged, and now rejects."""
+        """Marks entries as unacknowledged again, because the link's node has rejected them after acknowledging them."""
         for entry, error in rejections.items():
             entry.refusals[link.node] = entry.rejections[link.node] = error
             entry.refused_at = min(entry.refused_at, error._at)
-            link.held.pop(entry, None)
+            link.acknowledged.pop(entry, None)
         if rejections:
             self.start(link)
 
     def settle(self, entries: Iterable[QueueEntry], ids: Collection[str] | None = None) -> None:
-        """These messages of the entries, or all of them, need no resend any more."""
+        """Removes the messages with these ids, by default all, from the entries, because they need no more resends."""
         settled = None if ids is None else set(ids)
         for entry in [each for each in entries if each.call is None and each in self.entries]:
-            own = entry.open.keys() if settled is None else entry.open.keys() & settled
+            own = entry.unsettled.keys() if settled is None else entry.unsettled.keys() & settled
             if own:
                 self._note_progress(entry)
-            if len(own) == len(entry.open):
+            if len(own) == len(entry.unsettled):
                 self.remove(entry)
             else:
                 self._unindex(entry, own)
                 for message_id in own:
-                    del entry.open[message_id]
+                    del entry.unsettled[message_id]
 
     def expire(self, entries: Sequence[QueueEntry], ids: set[str], height: int, url: str) -> None:
-        """Removes those of the messages that no block above this height can include. Their outcome is unknown."""
+        """Removes those messages among `ids` whose expiry is at or below this height. Their outcome is unknown, because
+        an earlier block may contain them."""
         cause, expired, unawaited = expiry(url), list[str](), list[str]()
         for entry in entries:
-            own = [key for key, each in entry.open.items() if key in ids and is_expired(each, height)]
+            own = [key for key, each in entry.unsettled.items() if key in ids and is_expired(each, height)]
             if own and entry.call:
                 error = outcome_unknown(cause, own)
                 error.index = entry.start + [each.id for each in entry.messages].index(own[0])
                 self.end(entry.call, error)
             self.expired.update((each, cause) for each in own if each in self.awaited or not entry.has_failed)
-            # The refusal of a later call with these messages must not say that they were never stored.
+            # Remember that these messages may be stored. If the program sends them again and is refused, the error must
+            # not claim that they were never stored.
             self.duplicates.note_expired(entry, own)
             unawaited += self._unawaited(entry, own)
             expired += own
@@ -249,17 +269,18 @@ class Queue:
         self.settle(entries, expired)
         _report_unknown(cause, unawaited)
 
-    def stop(self, entries: Sequence[QueueEntry], cause: Error) -> None:
-        """The entries may be stored, but no node takes them. They stay, because later ones must not overtake them."""
-        _report_unknown(cause, [*self._unawaited(entry, entry.open) for entry in entries])
+    def mark_unknown(self, entries: Sequence[QueueEntry], cause: Error) -> None:
+        """Marks entries as unknown: they may be stored, but no node accepts them. They stay in the queue, so that later
+        messages of their namespaces cannot overtake them."""
+        _report_unknown(cause, [*self._unawaited(entry, entry.unsettled) for entry in entries])
         for entry in entries:
             entry.move_to('unknown')
             self.stopped[entry] = cause
             self._stopped_namespaces |= entry.namespaces
 
-    def recheck(self, entry: QueueEntry) -> None:
-        """Offers the unknown entries to every node again if they stop this one. So a new call fails only if they are
-        still refused."""
+    def retry_unknown(self, entry: QueueEntry) -> None:
+        """If an unknown entry has stopped a namespace of `entry`, offers all unknown entries to every node again. A new
+        call therefore fails only if the nodes still refuse them."""
         if self._stopped_namespaces.isdisjoint(entry.namespaces):
             return
         for each in self.stopped:
@@ -278,27 +299,28 @@ class Queue:
         elif self._pause:
             self._pause.later.pop(entry, None)
         if self.link:
-            self.link.due.pop(entry, None)
-            self.link.held.pop(entry, None)
+            self.link.unacknowledged.pop(entry, None)
+            self.link.acknowledged.pop(entry, None)
 
     def _unawaited(self, entry: QueueEntry, ids: Iterable[str]) -> list[str]:
-        """Those whose caller counts on an acknowledgement, and would not hear that their outcome is unknown."""
+        """The ids of acknowledged messages that no `wait` is waiting for. No call would raise an error for them, so the
+        client must log their unknown outcome."""
         return [each for each in ids if each not in self.awaited] if entry.state == 'acknowledged' else []
 
     def _note_progress(self, entry: QueueEntry) -> None:
         self.progress_at = time.monotonic()
-        if self.link and entry is next(iter(self.link.held), None):
+        if self.link and entry is next(iter(self.link.acknowledged), None):
             self.link.progress_at, self.stall_seconds = self.progress_at, STALL_SECONDS
-            self.left.clear()
+            self.left_at.clear()
 
     def _register(self, entry: QueueEntry) -> None:
-        self.by_id.update(dict.fromkeys(entry.open, entry))
+        self.by_id.update(dict.fromkeys(entry.unsettled, entry))
         self._written_bytes += entry.size + _BYTES_PER_ENTRY if entry.copies else 0
         if entry.call:
             entry.call.queued[entry] = None
 
     def _unregister(self, entry: QueueEntry) -> None:
-        self._unindex(entry, entry.open)
+        self._unindex(entry, entry.unsettled)
         self._written_bytes -= entry.size + _BYTES_PER_ENTRY if entry.copies else 0
         if entry.call:
             del entry.call.queued[entry]

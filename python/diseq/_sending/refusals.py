@@ -1,5 +1,8 @@
-"""Handles refusals and failures of nodes. An entry is paused, sent in smaller requests or offered to another node,
-until no node is left. Adding a node to `nodes` never turns a success into a failure (docs/protocol.md, rule CL9)."""
+"""Decides what to do when a node refuses a write or fails.
+
+A refused entry is paused, resent in smaller requests, or offered to another node. Its call fails only when no node is
+left to try, so adding a node to `nodes` never turns a success into a failure (docs/protocol.md, rule CL9).
+"""
 
 import math
 import time
@@ -20,7 +23,7 @@ _STILL_PENDING = 'has earlier messages of this client that are not final yet'
 
 
 class _Stop(NamedTuple):
-    """An entry that may be stored and that no node takes, with the entries behind it."""
+    """An entry that may be stored but that no node accepts, followed by the later entries that must not overtake it."""
 
     cause: Error
     entries: list[QueueEntry]
@@ -30,34 +33,37 @@ class Refusals:
     def __init__(self, failover: Failover, queue: Queue) -> None:
         self._failover, self._queue = failover, queue
         self.failures: dict[Node, Error] = {}
-        """How the last link or handshake at each address has ended."""
+        """For each node, the error that ended its last link or handshake."""
 
     def note(self, link: Link, request: Sequence[QueueEntry], error: Error) -> None:
-        """Pauses the entries that have caused the error of a write. Raises it if it is a failure of the node."""
+        """Records the error of a write on the entries that caused it, which pauses them at this node. If the node
+        itself is at fault, raises the error instead, which ends the link."""
         nodes = [link.node]
         if error._min_since:
-            refused = [each for each in link.due if each.lowest_since < error._min_since]
+            refused = [each for each in link.unacknowledged if each.lowest_since < error._min_since]
         elif isinstance(error, BusyError) and (
             error.status == 429 or error.code not in ('', 'no-validator', 'other-node')
         ):
-            # Unless the node names a message, it may take the smaller ones. An import can wait longest.
+            # If the node names no message, pause only one entry, because the others may still fit. Prefer an entry of
+            # `send_many`, which can wait longest for quota, and then the largest.
             largest = max(request, key=lambda each: (bool(each.call and each.call.quota_timeout), each.size))
             refused = [_named_in(request, error)[0] or largest]
         elif isinstance(error, RefusedError):
-            if (entry := self._blame(link, request, error)) is None:
+            if (entry := self._find_culprit(link, request, error)) is None:
                 return
             refused = [entry]
             if error.code == 'not-a-group' and entry.copies:
-                # Its earlier copy may be pending in another node's batch. Once that is final, the node accepts it.
+                # An earlier copy of the group may be pending in another node's batch. Once that copy is final, this
+                # node will accept the resend, so keep retrying.
                 error._is_recovering = True
             elif is_invalid(error) and entry.state == 'queued':
                 nodes = self._failover.nodes
             elif isinstance(error, DeniedError) and len(entry.namespaces) == 1:
-                refused = [each for each in link.due if each.namespaces == entry.namespaces]
+                refused = [each for each in link.unacknowledged if each.namespaces == entry.namespaces]
         else:
             refused = []
-        is_for_address = not isinstance(error, BusyError) and not is_invalid(error)
-        if not refused or (is_for_address and self._queue.may_try_sibling(link, error)):
+        may_differ_by_node = not isinstance(error, BusyError) and not is_invalid(error)
+        if not refused or (may_differ_by_node and self._queue.may_retry_balancer(link, error)):
             raise error
         for entry in refused:
             entry.refusals.update(dict.fromkeys(nodes, error))
@@ -65,9 +71,10 @@ class Refusals:
         self._queue.resume()
 
     def better_nodes(self, link: Link) -> list[Node]:
-        """Those that may take an entry which the link's node does not take soon."""
+        """The other nodes that are worth trying, because the link's node has paused an entry for long and they have
+        not."""
         now, better = time.monotonic(), set[Node]()
-        for entry in (each for each in link.due if link.node in each.refusals):
+        for entry in (each for each in link.unacknowledged if link.node in each.refusals):
             is_long = retry_time_of(entry.refusals[link.node], math.inf) > now + SHORT_PAUSE_SECONDS
             waited = now - max(entry.refused_at, link.started_at)
             if is_long or waited >= min(STALL_SECONDS, self._failover.busy_timeout):
@@ -75,17 +82,17 @@ class Refusals:
         return [each for each in self._failover.nodes if each in better and each is not link.node]
 
     def review(self) -> None:
-        """Fails the calls that no node can serve. An entry that may be stored and is lastingly refused becomes unknown,
-        and stops the entries behind it (CL13)."""
+        """Fails the calls that no node can serve. If an entry may be stored and the nodes refuse it permanently, it
+        becomes unknown, and later calls in its namespaces fail too (docs/protocol.md, rule CL13)."""
         queue, link = self._queue, self._queue.link
-        blockers = dict(queue.obstacles(link, link.due)) if link else {}
+        blockers = dict(queue.with_blockers(link, link.unacknowledged)) if link else {}
         stops: dict[QueueEntry, _Stop] = {}
         stops_by_key: dict[object, _Stop] = {}
-        for entry in list(link.due if link else queue.entries):
+        for entry in list(link.unacknowledged if link else queue.entries):
             stop = next(filter(None, map(stops_by_key.get, entry.keys)), None) if stops else None
             call = entry.call
             is_due = entry.start == call.sent_count if call else entry.refusals and entry in queue.entries
-            if stop is None and is_due and (error := self._verdict(entry, blockers.get(entry))):
+            if stop is None and is_due and (error := self._final_error(entry, blockers.get(entry))):
                 if call:
                     self._fail(entry, error)
                 if entry.copies and _lasting_refusals(entry):
@@ -100,23 +107,27 @@ class Refusals:
 
     def _stop(self, entries: list[QueueEntry], cause: Error) -> None:
         stored = [each for each in entries if each.copies and each in self._queue.entries]
-        ids = [*entry.open for entry in stored]
+        ids = [*entry.unsettled for entry in stored]
         is_over_quota = any(each.code == 'over-quota' for each in entries[0].refusals.values())
         for entry in entries:
             if entry.call and not (is_over_quota and entry.call.quota_timeout):
                 self._queue.end(entry.call, (outcome_unknown if entry.copies else namespace_stopped)(cause, ids))
-        self._queue.stop([each for each in stored if each.call is None], cause)
+        self._queue.mark_unknown([each for each in stored if each.call is None], cause)
 
     def _end_overdue(self, link: Link, blockers: dict[QueueEntry, QueueEntry | None]) -> None:
-        """Fails the calls that wait for room in the window while nothing settles."""
+        """Fails the calls that have waited too long for room in the send window, while no message has become final."""
         overdue = time.monotonic() - max(self._failover.busy_timeout, STALL_SECONDS)
         for entry, blocker in blockers.items() if self._queue.progress_at < overdue else ():
             if entry.call and blocker and not (blocker.refusals or entry.refusals) and entry.created_at < overdue:
                 self._queue.end(entry.call, busy(link.node.url, _STILL_PENDING, 'busy'))
 
-    def _blame(self, link: Link, request: Sequence[QueueEntry], error: Error) -> QueueEntry | None:
-        """The entry that has caused a refusal, cut down to one message unless it is a group; None if that takes a
-        smaller request to find out. The messages before it are still sent."""
+    def _find_culprit(self, link: Link, request: Sequence[QueueEntry], error: Error) -> QueueEntry | None:
+        """Returns the entry that caused a refusal.
+
+        If the node names a message, that message is split off into an entry of its own, so that the messages before it
+        are still sent. A group is never split. If the culprit is unknown, halves the request size to find it, and
+        returns None.
+        """
         named, offset = _named_in(request, error)
         entry = named or request[0]
         if offset is None and (len(request) > 1 or entry.is_divisible):
@@ -124,23 +135,25 @@ class Refusals:
             return None
         link.max_bytes = MAX_REQUEST_BYTES
         error.index = None if offset is None else entry.start + offset
-        if offset is not None and entry.is_divisible and entry in link.due:
+        if offset is not None and entry.is_divisible and entry in link.unacknowledged:
             return self._queue.split(entry, offset, offset + 1)[offset > 0]
         return entry
 
-    def _verdict(self, entry: QueueEntry, blocker: QueueEntry | None) -> Error | None:
-        """An error once every address has refused the entry or has failed, and waiting for any of them is pointless."""
+    def _final_error(self, entry: QueueEntry, blocker: QueueEntry | None) -> Error | None:
+        """The error with which to give up on this entry, once every node has refused it or has failed, and none is
+        worth waiting for. Until then, None."""
         errors = [self._error_at(each, entry, blocker) for each in self._failover.nodes]
         if not all(errors):
             return None
         failure, call = RoundError(list(filter(None, errors))), entry.call
         lasting = _lasting_refusals(entry) if entry.copies else []
-        # An unknown entry has already used up its `busy_timeout`.
+        # An unknown entry was already retried for `busy_timeout` before it became unknown, so do not wait again.
         if lasting and entry.state == 'unknown':
             return lasting[-1]
         if entry.patience is None:
             entry.patience = self._failover.patience(*(call.deadline, call.quota_timeout) if call else ())
-            # The calls behind it wait for its verdict.
+            # If the entry's own call has ended, count the start of its retries as progress. The calls behind it then
+            # wait for the result of those retries, instead of timing out first.
             self._queue.progress_at = self._queue.progress_at if call else time.monotonic()
         if self._failover.retry_time(failure, entry.patience) is not None:
             return None
@@ -148,12 +161,15 @@ class Refusals:
         return lasting[-1] if lasting else failure.most_telling
 
     def _error_at(self, node: Node, entry: QueueEntry, blocker: QueueEntry | None) -> Error | None:
+        """Why this node cannot accept the entry now: its refusal of the entry or of the entry's blocker, or its last
+        failure. None if the node is worth trying."""
         if own := entry.refusals.get(node):
             return own
         error = blocker.refusals.get(node) if blocker else None
         if not isinstance(error, BusyError):
             error = None if self._queue.link and self._queue.link.node is node else self.failures.get(node)
-        # An older error counts only if the node has asked to be left alone.
+        # An error from before this entry was queued or refused may be outdated. It counts only if the node asked for a
+        # long pause that has not ended yet.
         asked_at = entry.created_at if entry.call else entry.refused_at
         is_current = error and (
             error._at >= asked_at or retry_time_of(error, 0) > time.monotonic() + SHORT_PAUSE_SECONDS
@@ -179,5 +195,5 @@ def _named_in(request: Sequence[QueueEntry], error: Error) -> tuple[QueueEntry, 
 
 
 def _lasting_refusals(entry: QueueEntry) -> list[Error]:
-    """Those that waiting is not expected to lift."""
+    """The entry's refusals that waiting will not fix: all except those for load or quota."""
     return [each for each in entry.refusals.values() if not isinstance(each, BusyError)]

@@ -1,9 +1,14 @@
-"""Keeps the order of an event loop's calls in each namespace. `sign`, a replica's `submit` and `send_many` of a list
-take time to queue their messages, so each takes a turn, and later calls wait for it. If no turn is open, `send` queues
-at once.
+"""Keeps concurrent asyncio calls in the order in which they started, within each namespace.
 
-The client cannot know whether a signed message will be sent. So the turn of `sign` ends when it returns, and a `send`
-of the result goes ahead of the calls that were made during the signing. src/client/connect/turns.ts does the same.
+`send` normally queues its message at once. But `sign`, a replica's `submit` and `send_many` of a list must await
+something first, so a later `send` could overtake them. To prevent that, each of them takes a *turn*, which is a
+position in a line for each of its namespaces. A later call waits until the turns before it have ended.
+
+For example, task 1 runs `send(await sign(order))`, and then task 2 runs `send(cancellation)`. Task 2 waits for the turn
+of `sign`, so the order is queued first.
+
+The client cannot know whether a signed message will ever be sent. So the turn of `sign` ends when it returns, and an
+immediate `send` of its result skips the line. src/client/connect/turns.ts does the same.
 """
 
 import asyncio
@@ -23,12 +28,13 @@ _has_turn = ContextVar('has_turn', default=False)
 
 @dataclass
 class _Line:
-    """The turns of one namespace, while it has any."""
+    """The line of turns in one namespace. It exists only while at least one of them is open."""
 
     last_signed: int
-    """The number of the latest `sign` that has returned. Calls of `sign` are numbered by their start."""
+    """The sequence number of the latest `sign` that has returned. Calls of `sign` are numbered as they start."""
     barrier: int = 0
-    """The results of `sign` up to this number must wait like other messages, or they would overtake an earlier send."""
+    """A message from a `sign` with a higher number than this may skip the line. One with this number or a lower one
+    must wait, because it would otherwise overtake a `send` that was called before its own."""
     blocking: OrderedDict[Turn, None] = field(default_factory=OrderedDict)
     """The turns that later ones must wait for, in order."""
     open_count: int = 0
@@ -43,18 +49,20 @@ class Turns:
         self._sign_numbers: WeakKeyDictionary[Message, int] = WeakKeyDictionary()
 
     def must_wait(self, messages: Iterable[Message]) -> bool:
-        """Whether a send of these messages needs a turn."""
+        """Whether a send of these messages must take a turn and wait, instead of queueing them at once."""
         if not self.lines or _has_turn.get():
             return False
         lines = ((each, self.lines.get(each.namespace)) for each in messages)
         return any(line and self._sign_numbers.get(each, 0) <= line.barrier for each, line in lines)
 
     def for_send(self, messages: Collection[Message], *, is_long: bool = False) -> Turn:
-        """A turn in which to queue these messages. Take it before the first `await`."""
+        """Takes a turn for sending these messages. Call it before the first `await`, so that turns follow the order of
+        the calls. `is_long` is for a call that queues its messages in several steps."""
         turn = self._take({each.namespace for each in messages}, is_long)
         for message in messages:
             line = self.lines[message.namespace]
-            # A program that sends signed messages late must keep their order too, so those being signed now follow.
+            # Messages that are already signed must not skip past this turn. If this message is signed too, the program
+            # sends its signed messages with a delay, so those that are still being signed must not skip past it either.
             line.barrier = max(line.barrier, self._sign_count if message in self._sign_numbers else line.last_signed)
         return turn
 
@@ -69,7 +77,7 @@ class Turns:
         return signed
 
     def snapshot(self) -> dict[str | None, asyncio.Future[None]]:
-        """For each namespace with open turns, a future that is done once those have ended."""
+        """For each namespace that has open turns now, a future that is done once all of those turns have ended."""
         turns = {namespace: self._take([namespace]) for namespace in list(self.lines)}
         for turn in turns.values():
             turn.released().add_done_callback(turn.end)
@@ -91,8 +99,11 @@ class Turns:
 
 
 class Turn:
-    """A position among the calls of its namespaces. Unless it is long, its call queues the messages and ends it as soon
-    as it is released, without another `await`."""
+    """A call's position in the lines of its namespaces. It is *released* once no earlier turn blocks it.
+
+    After its release, a short turn must queue its messages and end without another `await`, so several short turns can
+    be released together. A long turn blocks later ones until it ends.
+    """
 
     number = 0
     has_ended = False
@@ -112,7 +123,7 @@ class Turn:
         self.end()
 
     def released(self) -> asyncio.Future[None]:
-        """Done once the earlier turns have ended."""
+        """A future that is done when it is this call's turn to queue its messages."""
         if self._waiter is None:
             self._waiter = asyncio.get_running_loop().create_future()
             _release(self._lines.values())
@@ -134,7 +145,8 @@ class Turn:
         return all(line.open_count == 1 for line in self._lines.values())
 
     def end(self, *_: object) -> None:
-        """May be called before its release, and more than once."""
+        """Leaves the lines, and releases the turns that were waiting for this one. It is safe to call before this turn
+        has been released, and more than once."""
         if self.has_ended:
             return
         self.has_ended = True
@@ -147,8 +159,8 @@ class Turn:
 
 
 def _release(changed: Iterable[_Line]) -> None:
-    """Wakes all the waiting turns at the front, which then run in order. One for each iteration of a busy event loop
-    would limit the throughput."""
+    """Releases all consecutive waiting turns at the front of these lines, whose tasks then run in order. Releasing only
+    one for each iteration of the event loop would limit the throughput."""
     lines = list(changed)
     while lines:
         turn = next(iter(lines.pop().blocking), None)
@@ -157,7 +169,8 @@ def _release(changed: Iterable[_Line]) -> None:
         if any(next(iter(line.blocking)) is not turn for line in turn._lines.values()):
             continue
         turn._is_released = True
-        # A future that is done already would let its task overtake those that were just woken.
+        # Resolve the future in a later callback. If it were done before its task awaits it, that task would continue at
+        # once, and overtake the tasks that were released just before it.
         turn._waiter.get_loop().call_soon(_wake, turn._waiter)
         if not turn._is_long:
             for line in turn._lines.values():
@@ -172,7 +185,8 @@ def _wake(waiter: asyncio.Future[None]) -> None:
 
 @contextmanager
 def within_turn() -> Generator[None]:
-    """The calls in this block, and in its tasks, belong to the caller's turn. With their own they would wait for it."""
+    """Makes the calls in this block, and in tasks that it starts, use the caller's turn. If they took turns of their
+    own, they would deadlock waiting for the caller's turn to end."""
     token = _has_turn.set(True)
     try:
         yield

@@ -70,7 +70,7 @@ class Waits:
         expired = {each: outcome_unknown(cause, [each]) for each, cause in self._queue.expired.items()}
         # Unlike the client's calls, this one is not aborted by another `close`.
         calls, deadline = Calls(self._failover.url_awaited_by), time.monotonic() + patience
-        with self._awaiting(*entry.open for entry in entries) as wait:
+        with self._awaiting(*entry.unsettled for entry in entries) as wait:
             try:
                 while count := len(wait.pending):
                     left = deadline - time.monotonic()
@@ -92,7 +92,7 @@ class Waits:
 
     def _skip_withdrawn(self, wait: _Wait, entries: Sequence[QueueEntry]) -> None:
         """The last request of a failed call may have shown that no node has its messages."""
-        for each in [*entry.open for entry in entries if not entry.copies]:
+        for each in [*entry.unsettled for entry in entries if not entry.copies]:
             if each in wait.pending and each not in self._queue.by_id:
                 del wait.pending[each]
                 self._release([each])
@@ -102,7 +102,7 @@ class Waits:
         wait = _Wait(dict.fromkeys(ids, 'unknown'))
         self._queue.awaited.update(wait.pending.keys())
         for entry in filter(None, map(self._queue.by_id.get, wait.pending if self._queue.stopped else ())):
-            self._queue.recheck(entry)
+            self._queue.retry_unknown(entry)
         try:
             yield wait
         finally:
@@ -141,7 +141,7 @@ class Waits:
             if state['state'] == 'final':
                 # The proof exposes a node whose acknowledgement has hidden a repeat.
                 is_checked = self._anchor.verifier and entry and entry.state == 'acknowledged'
-                if entry and is_checked and state['height'] < queue.duplicates.bound_of(entry, entry.open[each]):
+                if entry and is_checked and state['height'] < queue.duplicates.bound_of(entry, entry.unsettled[each]):
                     wait.errors[each] = duplicate([0], [], [], url)
                 else:
                     wait.positions[each] = Position(state['height'], state['index'], each)

@@ -1,5 +1,6 @@
-"""Finds out which entries of the queue are final, have expired, or were rejected. It never resends. If the node has
-lost a message, the link ends, and the next link starts at the head of the queue."""
+"""Finds out which entries of the queue are final, have expired, or were rejected. The watcher never resends. If the
+node has lost a message, the watcher raises an error, which ends the link. The next link then resends the whole
+queue."""
 
 import time
 from collections.abc import Collection, Iterable, Sequence
@@ -20,30 +21,34 @@ class Watcher:
         self._queue, self._anchor, self._lookups = queue, anchor, lookups
 
     async def sweep(self, link: Link) -> None:
-        """Without a genesis file, the watermark retires entries at no cost. If it does not cover the oldest, or proofs
-        are needed, they are looked up by id."""
+        """Removes final entries from the queue, oldest first. Without a genesis file, the node's watermark settles
+        entries without any request. If it does not cover the oldest entry, or if proofs are required, the messages are
+        looked up by id."""
         link.checked_at, max_count = time.monotonic(), 1
-        while link is self._queue.link and (oldest := next(iter(link.held), None)):
+        while link is self._queue.link and (oldest := next(iter(link.acknowledged), None)):
             if (mark := link.watermark) and not self._anchor.verifier:
-                self._queue.settle(entry for entry, ticket in link.held.items() if mark.dropped < ticket <= mark.ticket)
-            if oldest not in link.held:
+                self._queue.settle(
+                    entry for entry, ticket in link.acknowledged.items() if mark.dropped < ticket <= mark.ticket
+                )
+            if oldest not in link.acknowledged:
                 return
-            await self._look_up(link, _first(link.held, max_count))
-            if oldest in link.held:
+            await self._look_up(link, _first(link.acknowledged, max_count))
+            if oldest in link.acknowledged:
                 return
             link.checked_at, max_count = time.monotonic(), MAX_REQUEST_MESSAGES
 
     async def reconcile(self, link: Link, candidates: Iterable[QueueEntry]) -> bool:
-        """Decides about entries that may be stored, after a sign that they will not become final (CL13).
+        """Checks entries that may be stored, after a refusal, a rejection or an expiry suggests that they will not
+        become final (docs/protocol.md, rule CL13).
 
-        Final messages are settled, and expired ones leave the queue as unknown. If the node rejects any other, that
-        counts as its refusal. Returns whether any message has left the queue.
+        Final messages are settled. Expired messages leave the queue with an unknown outcome. If the node rejects any
+        other message, that is recorded as its refusal of the entry. Returns whether any message has left the queue.
         """
         entries = _first([each for each in candidates if each.copies], MAX_REQUEST_MESSAGES)
-        ids, pruned = _open_ids(entries), None
+        ids, pruned = _unsettled_ids(entries), None
         # The height is read before the lookup, so that the lookup covers every block up to it.
         height = await self._anchor.height_of(link)
-        await self._reach(link, height)
+        await self._advance_anchor(link, height)
         try:
             states = await self._lookups.at_link(link, ids, is_proven=True)
         except RefusedError as error:
@@ -59,11 +64,11 @@ class Watcher:
         self._queue.expire(entries, set(ids) - kept, min(height, self._anchor.height), link.node.url)
         entries = [each for each in entries if each in self._queue.entries]
         self._queue.revoke(link, {each: why for each in entries if (why := _rejection_of(link, each, states, pruned))})
-        return len(_open_ids(entries)) < len(ids)
+        return len(_unsettled_ids(entries)) < len(ids)
 
     async def _look_up(self, link: Link, entries: Sequence[QueueEntry]) -> None:
         try:
-            states = await self._lookups.at_link(link, _open_ids(entries), is_proven=True)
+            states = await self._lookups.at_link(link, _unsettled_ids(entries), is_proven=True)
         except RefusedError as error:
             if error.status != 410:
                 raise
@@ -73,22 +78,25 @@ class Watcher:
         if any(
             is_rejected(states[key]) or (states[key]['state'] != 'final' and is_expired(each, self._anchor.height))
             for entry in entries
-            for key, each in entry.open.items()
+            for key, each in entry.unsettled.items()
         ):
             await self.reconcile(link, entries)
-        if not set(_ids_with(states, 'unknown')).isdisjoint(_open_ids(each for each in entries if each in link.held)):
+        if not set(_ids_with(states, 'unknown')).isdisjoint(
+            _unsettled_ids(each for each in entries if each in link.acknowledged)
+        ):
             raise busy(link.node.url, 'has lost messages that it had acknowledged', 'busy')
 
     async def _retire_final(self, link: Link, entries: Sequence[QueueEntry], states: States) -> None:
-        """With a genesis file, an awaited message stays in the queue until its wait has had the proof."""
+        """Settles the final messages. With a genesis file, an entry that a `wait` is waiting for stays in the queue
+        until that `wait` has verified the proof itself."""
         final = _ids_with(states, 'final')
         if final and self._anchor.verifier:
-            await self._reach(link, max(states[each]['height'] for each in final))
-            entries = [each for each in entries if self._queue.awaited.keys().isdisjoint(each.open.keys())]
+            await self._advance_anchor(link, max(states[each]['height'] for each in final))
+            entries = [each for each in entries if self._queue.awaited.keys().isdisjoint(each.unsettled.keys())]
         if final and link is self._queue.link:
             self._queue.settle(entries, final)
 
-    async def _reach(self, link: Link, height: int) -> None:
+    async def _advance_anchor(self, link: Link, height: int) -> None:
         if height > self._anchor.height:
             block_id = await self._anchor.id_at(link, height)
             if link is self._queue.link:
@@ -96,23 +104,25 @@ class Watcher:
 
 
 def _rejection_of(link: Link, entry: QueueEntry, states: States, pruned: Error | None) -> Error | None:
-    """`pruned` is the node's refusal to prove the messages that it reports as final."""
-    if pruned and (final := [each for each in entry.open if states[each]['state'] == 'final']):
-        # A duplicate is older than its call. A node that has pruned its id too would sequence it again, unless the
-        # resend says so.
-        entry.earlier.update((each, 1) for each in final if link.has_pruned and each in entry.listed)
+    """The reason why the node will not make this entry final, or None. `pruned` is its 410 error, if it reports
+    messages as final but has pruned the blocks that would prove that."""
+    if pruned and (final := [each for each in entry.unsettled if states[each]['state'] == 'final']):
+        # The node acknowledged these messages as duplicates, so their first copy may be in any earlier block. Resend
+        # them with `since` 1.
+        # Otherwise a node that has pruned their ids too would sequence them a second time.
+        entry.earlier.update((each, 1) for each in final if link.has_pruned and each in entry.listed_duplicates)
         return pruned
-    return next((rejection(link.node.url, states[each]) for each in entry.open if is_rejected(states[each])), None)
+    return next((rejection(link.node.url, states[each]) for each in entry.unsettled if is_rejected(states[each])), None)
 
 
 def _first(entries: Collection[QueueEntry], max_count: int) -> list[QueueEntry]:
-    """The first entries, until they have this many open messages."""
-    counts = accumulate((len(each.open) for each in entries), initial=0)
+    """The leading entries, up to and including the one at which they total `max_count` unsettled messages."""
+    counts = accumulate((len(each.unsettled) for each in entries), initial=0)
     return [entry for entry, _ in zip(entries, takewhile(max_count.__gt__, counts), strict=False)]
 
 
-def _open_ids(entries: Iterable[QueueEntry]) -> list[str]:
-    return list({**entry.open for entry in entries})
+def _unsettled_ids(entries: Iterable[QueueEntry]) -> list[str]:
+    return list({**entry.unsettled for entry in entries})
 
 
 def _ids_with(states: States, *names: str) -> list[str]:

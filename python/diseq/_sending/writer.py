@@ -1,18 +1,28 @@
-"""Delivers a client's messages in order, although nodes fail (docs/protocol.md, rules O5 and CL13).
+"""Delivers a client's messages in order, even if nodes fail (docs/protocol.md, rules O5 and CL13).
 
-- The *queue* holds each call's messages as *entries*, until they are final or have expired.
-- A *link* is a connection to one run of one node. The writer posts the queue over it, one request at a time, and the
-  watcher asks what is final. After any failure the link ends, and the next one starts at the head of the queue again.
-- The *anchor* is the latest final block that the client has seen. A write names it, so that no node sequences a resend
-  twice.
-- An acknowledgement has a *ticket*, which is a sequence number. A node's *watermark* says up to which ticket it has
-  settled all messages.
+The model: the client keeps each message until it is final, and resends whatever a node may have lost. For example, node
+A acknowledges m1 and m2, and crashes when only m1 is final. The program then sends m3. The writer connects to node B,
+and posts m2 again before m3, so the order holds. If A's copy of m2 survives too, the chain includes m2 only once.
 
-A message has one of three outcomes: final; never stored, if no request can have stored it; or else unknown. The client
-does not guess what has become of an unknown message. It stops the namespace until the message is final, has expired,
-or is accepted.
+- The *queue* holds the messages of each call as *entries*. A message is *settled*, and leaves the queue, once it needs
+  no more resends, usually because it is final.
+- A *link* is a connection to one run of one node, from its start to its next restart. The *writer* posts the queue over
+  the link, one request at a time. The *watcher* asks the node which messages are final; one such check is a *sweep*.
+  Any failure ends the link, and the next link starts at the head of the queue again.
+- The *anchor* is the latest final block that the client has seen. The block after the anchor at a message's first write
+  is the message's `since`: no earlier block can contain that write. Every resend states it, so that a node which has
+  pruned those blocks refuses the resend instead of sequencing the message twice.
+- A node numbers its acknowledgements with *tickets*. Its *watermark* is the ticket up to which none of its messages is
+  pending any more.
+- A *refusal* is a node's error response to a write. A *rejection* is its later report that a message which it has
+  acknowledged cannot become final. A periodic *review* fails the calls that no node can serve.
+- A *repeat* is a message that the program has sent before, in contrast to the client's own resend.
 
-Callers only add entries and wait. Their timeouts cancel no request, so recovery goes on without them.
+A message has one of three outcomes: *final*; *never stored*, if no request can have stored it; or else *unknown*. The
+client does not guess what has become of an unknown message. It fails later calls in that namespace until the message is
+final, has expired, or is accepted by a node.
+
+Callers only add entries and wait. A caller's timeout cancels no request, so recovery continues without the caller.
 """
 
 import asyncio
@@ -41,11 +51,12 @@ from .refusals import Refusals
 from .submission import Submission
 from .watcher import Watcher
 
-# An old anchor is safe, but a pruning node may refuse a resend that names it. Every node keeps far more than this.
+# A link that has had no sweep for this long is swept or replaced, which renews the anchor. An old anchor is safe, but a
+# pruning node may refuse a resend whose `since` is old. Every node keeps blocks for far longer than this.
 _FRESH_SECONDS = 10
-# The longest pause between two sweeps, and the pause before another handshake while nobody waits.
+# The longest pause between two sweeps. While no caller is waiting, also the pause before a failed node is retried.
 _BACKGROUND_SECONDS = 1
-# A review visits every entry that is due, so a long backlog is reviewed less often.
+# A review visits every unacknowledged entry, so the interval between reviews grows with the backlog.
 _REVIEW_SECONDS_PER_ENTRY = 0.0004
 _MAY_MISS_REPEATS = (
     'may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; '
@@ -54,7 +65,7 @@ _MAY_MISS_REPEATS = (
 
 
 class Writer:
-    """Its two tasks belong to one event loop, and end when the queue is empty."""
+    """Runs two tasks on one event loop: one posts entries, and one sweeps. Both end when the queue is empty."""
 
     def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, lookups: Lookups) -> None:
         self._failover, self._queue, self._anchor, self._lookups = failover, queue, anchor, lookups
@@ -62,19 +73,20 @@ class Writer:
         self._refusals = Refusals(failover, queue)
         self._writing: asyncio.Task[None] | None = None
         self._watching: asyncio.Task[None] | None = None
-        self._bell: asyncio.Future[None] | None = None
+        self._wakeup: asyncio.Future[None] | None = None
         self._suspended: Link | None = None
-        """The last link, if it has ended only because its node may lack blocks."""
+        """The previous link, if it ended only because its node may lack the latest blocks. If the next link leads to
+        the same run of that node, the entries that it has acknowledged need no resend."""
         self._review_at = math.inf
-        self._turn = asyncio.Lock()
-        # A handshake holds up the writes, so a frozen node is tried less often while they work.
-        self._shunned_until: dict[Node, float] = {}
+        self._balancer_lock = asyncio.Lock()
+        # A handshake delays the writes on the working link, so a node whose handshake has hung is avoided for a while.
+        self._avoided_until: dict[Node, float] = {}
 
     def wake(self) -> None:
         if self._writing is None and self._queue.entries:
             self._review_at, self._writing = time.monotonic() + POLL_SECONDS, self._start(self._write_all())
-        elif self._bell and not self._bell.done():
-            self._bell.set_result(None)
+        elif self._wakeup and not self._wakeup.done():
+            self._wakeup.set_result(None)
 
     def report_failures(self) -> None:
         self._failover.report(list(self._refusals.failures.values()))
@@ -86,15 +98,17 @@ class Writer:
         await stop(tasks)
 
     def _start(self, work: Work[None]) -> asyncio.Task[None]:
-        # Not by the loop's factory, which may start it eagerly, before other calls of this turn can join.
+        # `create_task` could start the task eagerly, before concurrent calls have queued their messages for the same
+        # request.
         task = asyncio.Task(work)
         task.add_done_callback(self._on_done)
-        # A loop that is closed by hand leaves it pending. The next loop continues the queue.
+        # A plain `loop.close()` leaves the task pending. That needs no warning: the next loop continues the queue.
         task._log_destroy_pending = False  # type: ignore[attr-defined]
         return task
 
     def _on_done(self, task: asyncio.Task[None]) -> None:
-        """A task that ends by itself has already given up its place."""
+        """Fails the waiting calls if a task has crashed or was cancelled. A task that ends normally clears its own
+        field first, and so is ignored here."""
         error = aborted() if task.cancelled() else task.exception()
         if task in (self._writing, self._watching):
             self._writing, self._watching = (None if each is task else each for each in (self._writing, self._watching))
@@ -107,26 +121,27 @@ class Writer:
         queue = self._queue
         while queue.entries:
             link = queue.link
-            if link and link.held and self._watching is None:
+            if link and link.acknowledged and self._watching is None:
                 self._watching = self._start(self._watch())
             if time.monotonic() >= self._review_at:
-                interval = _REVIEW_SECONDS_PER_ENTRY * len(link.due if link else queue.entries)
+                interval = _REVIEW_SECONDS_PER_ENTRY * len(link.unacknowledged if link else queue.entries)
                 self._review_at = time.monotonic() + min(max(POLL_SECONDS, interval), STALL_SECONDS)
                 await self._review()
             elif link is None:
                 nodes = [each for each in self._failover.nodes if self._may_try(each)]
                 await (self._move(nodes[:1]) if nodes else self._pause())
-            elif not link.held and link.has_unproven_rejection:
+            elif not link.acknowledged and link.has_unproven_rejection:
                 self._leave(link)
             elif time.monotonic() > link.checked_at + _FRESH_SECONDS:
-                # A link holds entries for so long without a sweep only if the event loop has not been running.
-                queue.link = link if link.held else None
+                # The link is idle, or the event loop was paused. An idle link is dropped, so that a new handshake
+                # renews the anchor.
+                queue.link = link if link.acknowledged else None
                 await self._sweep(link)
-            elif link.has_old_anchor and not all(each.copies for each in link.due):
+            elif link.has_old_anchor and not all(each.copies for each in link.unacknowledged):
                 await self._renew(link)
             elif request := queue.next_request(link):
                 await self._write(link, request)
-            elif not link.is_at_tip and any(map(queue.needs_verdict, link.due)):
+            elif not link.is_at_tip and any(map(queue.needs_repeat_check, link.unacknowledged)):
                 self._suspended = link
                 self._end(link, BusyError(f'{link.node.url} {_MAY_MISS_REPEATS}', code='behind', node=link.node.url))
             else:
@@ -135,15 +150,15 @@ class Writer:
 
     async def _pause(self) -> None:
         loop = asyncio.get_running_loop()
-        self._bell = loop.create_future()
+        self._wakeup = loop.create_future()
         timer = loop.call_later(min(POLL_SECONDS, self._review_at - time.monotonic()), self.wake)
         try:
-            await self._bell
+            await self._wakeup
         finally:
             timer.cancel()
 
     async def _watch(self) -> None:
-        while (link := self._queue.link) and link.held:
+        while (link := self._queue.link) and link.acknowledged:
             await asyncio.sleep(min(max(POLL_SECONDS, (time.monotonic() - link.progress_at) / 4), _BACKGROUND_SECONDS))
             await self._sweep(link)
             self.wake()
@@ -151,34 +166,38 @@ class Writer:
 
     async def _sweep(self, link: Link) -> None:
         try:
-            async with self._turn_at(link):
+            async with self._lock_if_balanced(link):
                 await self._watcher.sweep(link)
         except Error as error:
-            # A node that is too busy to respond is left only if nothing settles there.
+            # An overloaded node keeps its link. `_review` still moves to another node if no message becomes final.
             if not (error.status == 429 or (error.status == 503 and error.code)):
                 self._end(link, error)
 
-    def _turn_at(self, link: Link) -> AbstractAsyncContextManager[None]:
-        """Behind a round-robin load balancer, a sweep and a write could keep taking each other's turn at the node."""
-        return self._turn if link.node.is_balanced() else nullcontext()
+    def _lock_if_balanced(self, link: Link) -> AbstractAsyncContextManager[None]:
+        """Serializes sweeps and writes behind a load balancer. If they ran concurrently, round-robin routing could keep
+        sending each of them to the wrong node."""
+        return self._balancer_lock if link.node.is_balanced() else nullcontext()
 
     async def _review(self) -> None:
+        """Fails the calls that no node can serve, and moves to another node if the current one has stalled or refuses
+        an entry."""
         queue = self._queue
         self._refusals.review()
         if not queue.calls and queue.entries:
             self.report_failures()
         if (link := queue.link) is None:
             return
-        if link.held and time.monotonic() > link.progress_at + queue.stall_seconds:
-            # The node may be cut off. Behind a load balancer, its own address may lead to another.
-            queue.stall_seconds, queue.left[link.identity] = (
+        if link.acknowledged and time.monotonic() > link.progress_at + queue.stall_seconds:
+            # The node may be partitioned from the network, so try the others. Its own address comes last, because a
+            # load balancer there may lead to another node.
+            queue.stall_seconds, queue.left_at[link.identity] = (
                 min(2 * queue.stall_seconds, MAX_STALL_SECONDS),
                 time.monotonic(),
             )
             await self._move([*(each for each in self._failover.nodes if each is not link.node), link.node])
             link.progress_at = time.monotonic()
         elif better := [each for each in self._refusals.better_nodes(link) if self._may_try(each)]:
-            await self._move([each for each in better if time.monotonic() >= self._shunned_until.get(each, 0)])
+            await self._move([each for each in better if time.monotonic() >= self._avoided_until.get(each, 0)])
 
     def _may_try(self, node: Node) -> bool:
         error, is_awaited = self._refusals.failures.get(node), self._queue.calls or self._queue.awaited
@@ -186,7 +205,7 @@ class Writer:
         return error is None or time.monotonic() >= retry_time_of(error, pause)
 
     async def _move(self, nodes: Sequence[Node]) -> None:
-        """Links to the first node whose handshake succeeds. Until then, the present link stays."""
+        """Starts a link to the first of these nodes whose handshake succeeds. If none does, the current link stays."""
         for node in nodes:
             started_at = time.monotonic()
             try:
@@ -194,7 +213,7 @@ class Writer:
             except Error as error:
                 self._note_failure(node, error)
                 if error.code == 'unreachable' and time.monotonic() - started_at > _BACKGROUND_SECONDS:
-                    self._shunned_until[node] = time.monotonic() + STALL_SECONDS
+                    self._avoided_until[node] = time.monotonic() + STALL_SECONDS
                 continue
             if (old := self._queue.link) is None or (old.node, old.identity) != (node, link.identity):
                 if old:
@@ -208,7 +227,8 @@ class Writer:
                 return
 
     async def _handshake(self, node: Node) -> Link:
-        """Behind a load balancer, it looks for a node that has the anchor, and that the client has not just left."""
+        """Returns a new link to this address. Behind a load balancer, it repeats the handshake to find a node that has
+        the anchor block and that the client has not just left."""
         links: list[Link] = []
         failures: list[Error] = []
         for _ in range(BALANCER_TRIES):
@@ -218,16 +238,17 @@ class Writer:
                 if error.status or error._is_permanent:
                     raise
                 failures.append(error)
-            if (links and links[-1].identity not in self._queue.left) or not node.may_be_balanced():
+            if (links and links[-1].identity not in self._queue.left_at) or not node.may_be_balanced():
                 break
         if not links:
             raise failures[-1]
-        # A later handshake may have moved the anchor.
+        # A later handshake in the loop may have advanced the anchor beyond the nodes that responded earlier.
         current = [each for each in links if each.tip_height >= self._anchor.height] or links[-1:]
-        return min(current, key=lambda each: self._queue.left.get(each.identity, -math.inf))
+        return min(current, key=lambda each: self._queue.left_at.get(each.identity, -math.inf))
 
     async def _renew(self, link: Link) -> None:
-        """A message keeps the age of the anchor at its first write, and a pruning node refuses one that looks old."""
+        """Repeats the handshake to advance the anchor before new messages are written. A message's `since` is fixed at
+        its first write, and a pruning node refuses a message whose `since` is too old."""
         link.has_old_anchor = False
         try:
             link.is_at_tip = (await self._anchor.handshake(link.node, link.identity)).is_at_tip
@@ -235,17 +256,18 @@ class Writer:
             self._end(link, error)
 
     def _leave(self, link: Link) -> None:
-        self._queue.link, self._queue.left[link.identity] = None, time.monotonic()
+        self._queue.link, self._queue.left_at[link.identity] = None, time.monotonic()
         self._failover.demote(link.node)
 
     def _end(self, link: Link, error: Error) -> None:
         if link is not self._queue.link:
             return
-        # The same address gets another link at once if its node has restarted or needs a newer anchor, or if it has
-        # other nodes. Without progress that is limited, or a faulty node could keep the others from getting a turn.
-        left, url = self._queue.left, link.node.url
+        # Reconnect to the same address at once if its node has restarted, if it needs a newer anchor, or if a load
+        # balancer there has other nodes. These retries are limited until a message becomes final.
+        # Otherwise a faulty node could keep the client from ever trying the other addresses.
+        left, url = self._queue.left_at, link.node.url
         is_outdated = (error.code == 'other-node' or error._min_since) and url not in left
-        if is_outdated or self._queue.may_try_sibling(link, error):
+        if is_outdated or self._queue.may_retry_balancer(link, error):
             self._queue.link = None
             left.update(dict.fromkeys([link.identity, url] if is_outdated else [link.identity], time.monotonic()))
         else:
@@ -253,18 +275,19 @@ class Writer:
             self._note_failure(link.node, error)
 
     def _note_failure(self, node: Node, error: Error) -> None:
-        # A client of one unknown node does not wait for it to find a network.
-        is_unknown = (
+        # Fail at once if the only node cannot reach a validator, the client has no genesis file, and no write has ever
+        # succeeded. The address is then probably wrong, so waiting would not help.
+        is_untested = (
             len(self._failover.nodes) == 1 and not self._anchor.verifier and self._queue.progress_at == -math.inf
         )
-        if is_unknown and error.code == 'no-validator' and not error._is_recovering:
+        if is_untested and error.code == 'no-validator' and not error._is_recovering:
             error._is_permanent = True
         self._failover.note_failure(node, error)
         self._failover.demote(node)
         self._refusals.failures[node], self._review_at = error, -math.inf
 
     async def _write(self, link: Link, entries: list[QueueEntry]) -> None:
-        if not all(map(self._is_intact, entries)):
+        if not all(map(self._check_signatures, entries)):
             return
         for entry in entries:
             entry.since = entry.since if entry.copies else self._anchor.height + 1
@@ -291,12 +314,16 @@ class Writer:
             self._end(link, error)
 
     async def _post(self, link: Link, request: Request, entries: list[QueueEntry]) -> Response:
-        """Counts each repeat as a copy: a proxy's, which the node marks, and the client's own after another node's
-        refusal, because a proxy may have tried the named node first."""
+        """Posts the request, and adds to `copies` of its entries each extra attempt that may have stored them.
+
+        A proxy may have replayed the request, which the node reports in the header `diseq-repeated`. The client also
+        retries if a load balancer reaches the wrong node, and the balancer may have tried the right node before that
+        one.
+        """
         statuses: list[int] = []
         request, repeat_count = replace(request, statuses=statuses, id=next(link.request_ids)), 0
         try:
-            async with self._turn_at(link):
+            async with self._lock_if_balanced(link):
                 response = await self._failover.respond(link.node, request)
             repeat_count = int('diseq-repeated' in response.headers)
             return response
@@ -305,8 +332,10 @@ class Writer:
             for entry in entries if repeat_count else ():
                 self._queue.add_copies(entry, repeat_count)
 
-    def _is_intact(self, entry: QueueEntry) -> bool:
-        """A client without a genesis file can check signatures only once a node has named its chain."""
+    def _check_signatures(self, entry: QueueEntry) -> bool:
+        """Verifies the signatures that the call could not check at its start, and fails the call if one is invalid.
+        Without a genesis file, the client learns the genesis hash that signatures cover only from its first
+        response."""
         if (call := entry.call) and call.has_unchecked:
             try:
                 call.check(entry.messages)
@@ -321,9 +350,14 @@ class Writer:
             return
         link.has_unproven_rejection |= self._anchor.verifier is not None and is_invalid(error)
         try:
-            # A refused message may be final or expired, and then the node may take the rest.
+            # If an earlier write may have stored these messages, the refused one may be final or expired by now. It
+            # then leaves the queue, and the node may accept the rest.
             is_lasting = error._min_since or isinstance(error, RefusedError) or error.code == 'over-quota'
-            if is_lasting and any(each.copies for each in entries) and await self._watcher.reconcile(link, link.due):
+            if (
+                is_lasting
+                and any(each.copies for each in entries)
+                and await self._watcher.reconcile(link, link.unacknowledged)
+            ):
                 return
             if link is self._queue.link:
                 self._refusals.note(link, entries, error)
@@ -343,25 +377,33 @@ class Writer:
         link.max_bytes = min(1.1 * link.max_bytes, MAX_REQUEST_BYTES)
         link.has_unproven_rejection |= self._anchor.verifier is not None and any(repeats.values())
         if link is self._queue.link:
-            self._anchor.note(link, response)
+            self._anchor.note_watermark(link, response)
         for entry in filter(self._queue.entries.__contains__, entries):
             call = entry.call
             if entry.refusals:
                 self._failover.report(list(entry.refusals.values()))
             self._queue.acknowledge(link, entry, ticket)
             if call:
-                entry.listed = {entry.messages[at].id for at in marks[entry]} if marks else ()
-                self._tell(call, entry, marks.get(entry, []) if entry.copies == 1 else [], repeats.get(entry, []))
-        # The callers that were just woken get to join the next request.
+                entry.listed_duplicates = {entry.messages[at].id for at in marks[entry]} if marks else ()
+                self._acknowledge_call(
+                    call, entry, marks.get(entry, []) if entry.copies == 1 else [], repeats.get(entry, [])
+                )
+        # Yield, so that the callers which were just woken can add their next messages to the next request.
         await asyncio.sleep(0)
 
-    def _tell(self, call: Submission, entry: QueueEntry, marks: list[int], repeats: list[int]) -> None:
-        # A repeat within the entry has the id of a message that was stored.
+    def _acknowledge_call(self, call: Submission, entry: QueueEntry, marks: list[int], repeats: list[int]) -> None:
+        """Passes an acknowledgement on to the entry's call.
+
+        `marks` and `repeats` are offsets in the entry: of the messages whose result gets `is_duplicate`, and of those
+        that fail the call with DuplicateError.
+        """
+        # A message that occurs twice in this entry shares its id with its first occurrence, which must stay in the
+        # queue. Only repeats of other calls' messages are removed.
         foreign = [entry.messages[at].id for at in repeats if entry.start + at not in call.duplicates]
         call.duplicates.update(entry.start + at for at in repeats)
         call.may_have_stored_repeat |= bool(repeats) and entry.copies > 1
         call.acknowledge(len(entry.messages), {*marks, *repeats}, int(entry.lowest_since))
-        if foreign or not entry.open:
+        if foreign or not entry.unsettled:
             self._queue.settle([entry], foreign)
         if call.is_done:
             self._queue.end(call)
@@ -371,7 +413,8 @@ class Writer:
     async def _repeats_of(
         self, link: Link, marks: dict[QueueEntry, list[int]], min_height: float
     ) -> dict[QueueEntry, list[int]]:
-        """Which of the messages that an acknowledgement lists as duplicates fail their calls."""
+        """Of the messages that an acknowledgement lists as duplicates (`marks`), returns those that the program has
+        really sent before. The others are only the client's own resends or retries."""
         bounds = {
             (entry, at): self._queue.duplicates.bound_of(entry, entry.messages[at], is_listed=True)
             for entry, offsets in marks.items()

@@ -13,7 +13,7 @@ export default [
     name: 'python-failover-resends-nothing',
     patch: {
       file: queue,
-      from: 'for each in self.entries if each not in link.held)',
+      from: 'for each in self.entries if each not in link.acknowledged)',
       to: 'for each in self.entries if each.call)',
     },
     killedBy: 'a node that failed gets everything again when the client returns to it',
