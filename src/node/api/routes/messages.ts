@@ -39,6 +39,29 @@ interface SubmitQuery {
   readonly since?: string
 }
 
+/** Markdown, for the OpenAPI document and the HTTP reference. */
+function submitDescription(maxStreamedMessages: number): string {
+  return [
+    'The body is one message, a list of messages, or newline-delimited JSON (NDJSON). The node responds with 202 once the messages are on its disk, which is normally before they are final.',
+    '**Retries.** Submission is idempotent. Messages with the same `namespace`, `data`, `timestamp` and `expiresAt` have the same id, and are sequenced once. To send identical data more than once, give each message its own `timestamp`.',
+    '**Lists.** If one message is invalid, the node rejects the whole list. After the error `pool-full`, the node may have accepted a part of the list, so send the whole list again.',
+    `**NDJSON.** A request may have up to ${maxStreamedMessages} lines. The node accepts them in chunks as they arrive, with backpressure. If it rejects a line, the error identifies that line, and lists the ids of the messages that were accepted before it.`,
+    '**Failover.** When you resend messages to another node, pass the `diseq-min-height` header of their acknowledgement as `since`. If you have several acknowledgements, pass the lowest value. A node that prunes blocks responds with 503 while it may be behind the chain.',
+    '**Request headers,** all optional:',
+    [
+      "- `diseq-genesis-hash`: your chain's genesis hash. A node of another chain responds with 409.",
+      '- `diseq-node: NODE/INSTANCE`: keeps the order of your messages behind a load balancer or across a restart. Copy the two values from the headers `diseq-node` and `diseq-instance` of the previous acknowledgement. A different node, or the same node after a restart, responds with 412.',
+      '- `diseq-request: SENDER/NUMBER`: lets you detect that a proxy has repeated a request. Choose a random SENDER of up to 32 letters and digits, and increase NUMBER with each request. If the node has seen that number before, its response has the header `diseq-repeated`.',
+    ].join('\n'),
+    '**Response headers:**',
+    [
+      '- `diseq-min-height`: the height of the lowest block that may contain one of the messages.',
+      '- `diseq-ticket`: the sequence number of this acknowledgement.',
+      '- `diseq-settled: TICKET/HEIGHT/BLOCK_ID/DROPPED`: tells you which earlier acknowledgements have become final. As of the block with that HEIGHT and BLOCK_ID, a message is final if its ticket is above DROPPED and at most TICKET. Look up any other message by its id.',
+    ].join('\n'),
+  ].join('\n\n')
+}
+
 function addSubmit(scope: FastifyInstance, context: ApiContext): void {
   const { maxMessagesPerRequest, maxStreamedMessages, waitFinalTimeoutMs } = context.options
   const list = listOf(ref('MessageInput'), { minItems: 1, maxItems: maxMessagesPerRequest })
@@ -46,22 +69,7 @@ function addSubmit(scope: FastifyInstance, context: ApiContext): void {
   const schema = {
     operationId: 'submitMessages',
     summary: 'Submit messages',
-    description:
-      'Accepts one message, a list, or newline-delimited JSON. One invalid message rejects a whole list; ' +
-      'after pool-full, part of it may have been accepted, so send it again. ' +
-      "Responds with 202 once the messages are on this node's disk. Submission is idempotent: messages " +
-      'with the same namespace, data, timestamp and expiresAt have the same id and are sequenced once. ' +
-      'To send identical data more than once, give each message its own timestamp. Lines are accepted ' +
-      'in groups, with backpressure; if one is rejected, the response identifies it and lists the ids ' +
-      `accepted before it. At most ${maxStreamedMessages} lines per request. ` +
-      'Name your chain in the diseq-genesis-hash header, and a node of any other responds with 409. ' +
-      'To keep the order, name the node of the last acknowledgement in the diseq-node header, as its headers diseq-node and ' +
-      'diseq-instance joined by a slash. Another node, or the same one after a restart, then responds with 412. ' +
-      'If a proxy may repeat requests, number them in the diseq-request header, as SENDER/NUMBER; the response to a repeat has diseq-repeated. ' +
-      'The response header diseq-min-height names the lowest block that may contain one of the messages. When you resend ' +
-      'them, pass the lowest value of all their acknowledgements as since. A pruning node that may be behind responds with 503. ' +
-      'The response header diseq-ticket numbers the acknowledgement, and diseq-settled (TICKET/HEIGHT/BLOCK_ID/DROPPED) says that ' +
-      'the messages of all tickets above DROPPED and up to TICKET are final as of that block. Look up other messages by id.',
+    description: submitDescription(maxStreamedMessages),
     tags: ['messages'],
     querystring: objectOf(
       {
