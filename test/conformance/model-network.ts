@@ -138,10 +138,7 @@ export class ModelNetwork extends EventEmitter {
     const waitMs = Number(query.get('waitMs'))
     const [, id, isProof] = /^messages\/([\da-f]{64})(\/proof)?$/.exec(route) ?? []
     if (route === 'status') return this.#report(node, response)
-    if (route === 'account') return reply(response, 200, { name: null, namespaces: ['*'], read: node.read })
     if (route === 'messages') return this.#submit(node, response, body as Input[], query)
-    if (route === 'messages/proofs' && node.release === '0.9.0')
-      return refuse(response, { ...notFound, reasonCode: 'no-such-route' })
     if (id !== undefined) return this.#lookUpOne(node, response, id, isProof !== undefined)
     if (route.startsWith('messages/'))
       return this.#lookUp(node, response, (body as { ids: string[] }).ids, waitMs, route.endsWith('proofs'))
@@ -219,7 +216,7 @@ export class ModelNetwork extends EventEmitter {
     if (fault === 'slow') await this.#hold(node, response, () => false, 2_000)
     await this.#hold(node, response, () => node.fault !== 'holds')
     response.setHeader('diseq-min-height', minHeight)
-    if (node.release === 'current') response.setHeader('diseq-ticket', ticket)
+    if (node.hasTickets) response.setHeader('diseq-ticket', ticket)
     this.#nameSettled(node, response)
     node.lastAcknowledgement = { ids, ...(duplicates.length > 0 && { duplicates }) }
     reply(response, 202, node.lastAcknowledgement)
@@ -291,7 +288,6 @@ export class ModelNetwork extends EventEmitter {
   }
 
   #nameSettled(node: ModelNode, response: ServerResponse): void {
-    if (node.release === '0.9.0') return
     const isHonest = !['watermark', 'settled', 'position', 'tip'].includes(node.claims ?? '')
     let [settled, dropped] = [0, 0]
     for (const ids of node.tickets[node.instance] ?? []) {
@@ -346,8 +342,7 @@ function admit(node: ModelNode, route: string, { headers }: IncomingMessage, res
   if (![node.id, `${node.id}/${node.instance}`].includes(String(headers['diseq-node'] ?? node.id)))
     return { status: 412, code: 'other-node' }
   if (node.claims === 'restart' && route.startsWith('messages/')) return { status: 412, code: 'other-node' }
-  if (node.fault === 'denies' || (node.deniesProofs && route.endsWith('/proof')))
-    return { status: 403, code: 'forbidden' }
+  if (node.fault === 'denies') return { status: 403, code: 'forbidden' }
   return node.fault === 'overloaded' ? { status: 503, code: 'busy', retryAfter: 1 } : undefined
 }
 

@@ -65,12 +65,8 @@ export class ModelNode {
   id: string
   /** Changes when it restarts. */
   instance = 'first'
-  /** Release 0.9.0 has no tickets, no `diseq-settled` and no `/v1/messages/proofs`. */
-  release: 'current' | '0.9.0' = 'current'
-  /** What it says that the client's account may read. */
-  read: 'all' | 'none' = 'all'
-  /** It refuses the proof of a single message, as it does to an account that may not read. */
-  deniesProofs = false
+  /** A node with too many open tickets gives no more (protocol CL10). */
+  hasTickets = true
   fault: Fault | null = null
   claims: Claim | null = null
   /** If positive, it serves this many blocks of model-blocks.ts to consumers, up to 9, instead of the senders' chain. */

@@ -49,7 +49,8 @@ const chapters: Chapters = {
     const anna = story.server('anna')
     const [{ id }] = JSON.parse(await anna.type(`${restic} snapshots --json`))
     await anna.type(`cp ${tarball} .
-      printf '[Service]\\nEnvironment=DISEQ_MAX_PEERS=19\\nMemoryMax=4G\\n' > ${dropIns}/20-adopted.conf; systemctl daemon-reload`)
+      echo DISEQ_MAX_PEERS=19 >> /etc/diseq/diseq.env
+      printf '[Service]\\nMemoryMax=4G\\n' > ${dropIns}/20-own.conf; systemctl daemon-reload`)
     await backsUpAfter(anna, () =>
       story.follow('anna', 'docs/run/upgrade.md', '').then(() => compareFiles(anna)),
     )
@@ -60,13 +61,8 @@ const chapters: Chapters = {
     assert.equal(await anna.type('systemd-analyze verify --man=no /etc/systemd/system/diseq*.service'), '')
     await anna.type(`${restore} --snapshot ${id}; diseq check --home /var/lib/trial
       cmp /var/lib/{trial,diseq}/keys/voting.seed; rm -r /var/lib/trial`)
-    await anna.type(
-      `cat /etc/diseq/diseq.env ${dropIns}/20-adopted.conf`,
-      'DISEQ_MAX_PEERS=19',
-      'MemoryMax=4G',
-    )
+    await anna.type(`cat /etc/diseq/diseq.env ${dropIns}/20-own.conf`, 'DISEQ_MAX_PEERS=19', 'MemoryMax=4G')
     await anna.type('stat -c %U /var/backups/diseq/keys/voting.seed', 'diseq')
-    assert.equal(await anna.type('find /etc/systemd/system -name "diseq*.path"'), '')
     await anna.type('systemctl is-active diseq-backup.timer diseq-changes.timer', 'active', 'active')
     // From here on, only the test starts the job.
     await anna.type('systemctl stop diseq-changes.timer')

@@ -1,13 +1,10 @@
-// Writes the lines of the units that depend on this server, and moves settings out of the drop-ins of earlier releases.
+// Writes the lines of the units that depend on this server.
 import { realpathSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { variablesIn, withVariable } from './environment-file.ts'
-import type { Installer } from './installer.ts'
 import { isHidden } from './layout.ts'
-import { ifThere, textOf } from './optional-files.ts'
+import { ifThere } from './optional-files.ts'
 import { findIn, ServiceError, systemdPath } from './system.ts'
-import { assignmentsIn, isSetting, settingsOfUnit } from './unit-settings.ts'
 
 const here = fileURLToPath(import.meta.url)
 
@@ -36,30 +33,4 @@ export function execLines(args: string): string[] {
     !isHidden(path) && ifThere(() => realpathSync(findIn(systemdPath, name) ?? '/')) === path
   if (isFound('diseq', main) && isFound('node', node)) return []
   return ['ExecStart=', `ExecStart=${unitWord(node)} ${unitWord(main)} ${args}`]
-}
-
-/** Moves the variables of a unit's `20-adopted.conf` to its settings file, which backups hold. The other lines stay. */
-export async function moveAdoptedVariables(installer: Installer, unit: string, path: string): Promise<void> {
-  const adopted = installer.layout.adopted(unit)
-  const before = textOf(adopted)
-  if (before === undefined) return
-  // A later drop-in may override a value, and the settings file overrides them all.
-  const { environment } = await settingsOfUnit(installer.system, unit)
-  let file = textOf(path) ?? ''
-  const after = before.replace(/^Environment=(.+)\n/gm, (line, text: string) => {
-    const [moved, kept] = [true, false].map((wanted) =>
-      assignmentsIn(text).filter(
-        ({ name, value }) => (name in environment && isSetting(name, value)) === wanted,
-      ),
-    )
-    if (!moved?.length) return line
-    for (const { name } of moved)
-      file = withVariable(file, name, variablesIn(file)[name] ?? environment[name] ?? '')
-    return kept?.length ? `Environment=${kept.map((each) => each.text).join(' ')}\n` : ''
-  })
-  if (after === before) return
-  await installer.write(path, file, { isSecret: true })
-  await installer.keep(adopted)
-  await installer.write(adopted, after)
-  installer.notes.push(`The variables of ${adopted} are now in ${path}, which backups hold.`)
 }

@@ -5,10 +5,10 @@ import { dirname, join, resolve } from 'node:path'
 import { type LastBackup, lastBackupPath } from '../../state/home/backup/last-backup.ts'
 import { otherOwnerOf } from '../../state/home/owner.ts'
 import { homePaths } from '../../state/home/home-paths.ts'
-import { execLines, moveAdoptedVariables, program, unitWord } from './drop-ins.ts'
+import { execLines, program, unitWord } from './drop-ins.ts'
 import { readVariables, variablesIn, withVariable } from './environment-file.ts'
 import type { Installer } from './installer.ts'
-import { isHidden, isInside, retiredUnits, units } from './layout.ts'
+import { isHidden, isInside, units } from './layout.ts'
 import { ifThere, isSymlink, namesIn, statsOf, textOf } from './optional-files.ts'
 import type { NodeHome, RunTask } from './owner-tasks.ts'
 import { closedParentOf, inputsOf, requireReachable, shareFiles } from './ownership.ts'
@@ -37,7 +37,6 @@ export async function installBackups(
   const { home } = node
   const { repository, readPassword } = options
   const path = layout.backupVariables
-  await moveAdoptedVariables(installer, units.backup, path)
   const old = presentVariables(installer, options)
   if (repository === undefined && !old.RESTIC_REPOSITORY && !old.RESTIC_REPOSITORY_FILE) {
     if (readPassword !== undefined)
@@ -216,9 +215,6 @@ async function installUnits(
   used: readonly string[],
 ): Promise<boolean> {
   const { layout } = installer
-  const retired = retiredUnits.filter((name) => statsOf(layout.unit(name)))
-  if (retired.length > 0) await installer.run('systemctl', 'disable', '--now', ...retired)
-  for (const name of retired) await installer.remove(layout.unit(name))
   const path = [...systemdPath, unitWord(dirname(restic)).replaceAll('"', '')].join(':')
   const isChanged = await installer.writeUnit(units.backup, [
     '[Service]',

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { homePaths } from '../../state/home/home-paths.ts'
 import { isMountPoint } from '../../state/storage/whole-file.ts'
 import { errorCode } from '../../util/errors.ts'
-import { execLines, moveAdoptedVariables, program, unitWord } from './drop-ins.ts'
+import { execLines, program, unitWord } from './drop-ins.ts'
 import type { Installer } from './installer.ts'
 import { isHidden, serviceUser, units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
@@ -82,7 +82,6 @@ export async function installNode(
     inputs = inputsOf(installer, node, await accountsFileOf(), user)
   await shareFiles(installer, inputs, await userOf(system, user.name))
 
-  await moveAdoptedVariables(installer, units.node, layout.nodeVariables)
   const isChanged = await installer.writeUnit(
     units.node,
     dropInOf(

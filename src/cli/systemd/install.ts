@@ -8,7 +8,7 @@ import { type BackupOptions, installBackups } from './install-backup.ts'
 import { installMonitoring } from './install-monitoring.ts'
 import { installNode } from './install-node.ts'
 import type { Installer } from './installer.ts'
-import { retiredUnits, units } from './layout.ts'
+import { units } from './layout.ts'
 import { isSymlink, statsOf, textOf } from './optional-files.ts'
 import { createSettingsDirectory } from './ownership.ts'
 import { ServiceError } from './system.ts'
@@ -89,7 +89,7 @@ async function requireSavedSettings({ system, layout }: Installer): Promise<void
 export async function uninstallService(installer: Installer): Promise<void> {
   const { system, layout, notes } = installer
   // The triggers stop before what they start.
-  const names = [...retiredUnits, ...Object.values(units).reverse()]
+  const names = Object.values(units).reverse()
   const paths = [...names.flatMap((name) => [layout.generated(name), layout.unit(name)]), layout.profile]
   if (!paths.some((path) => statsOf(path))) return void notes.push('No service is installed.')
   const home = (await servedHomeOf(system)) ?? layout.home

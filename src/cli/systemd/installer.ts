@@ -19,8 +19,8 @@ interface Options {
   readonly note: (text: string) => void
 }
 
-/** The digests of the units that earlier releases have installed, from 0.9.0 on. Add one whenever a shipped unit changes. */
-const releasedUnits = ['e563a2e23c1e8584', 'ccca1b0d9d33696d']
+/** The digests of the node's and the backup job's units in the last release. They count as unedited when a shipped unit changes. */
+const releasedUnits = ['813581033784f3f6', '73768943c7924cbb', 'e8c98ad7ef9852d1']
 
 export function shippedFile(name: string): string {
   return readFileSync(new URL(`../../../config/${name}`, import.meta.url), 'utf8')
@@ -112,7 +112,7 @@ export class Installer {
   requireUnedited(name: string): void {
     if (this.isEdited(name))
       throw new ServiceError(
-        `${this.layout.unit(name)}: this unit was edited, or is older than release 0.9.0; put your changes in a drop-in with "systemctl edit ${name}", delete the unit, and repeat this command`,
+        `${this.layout.unit(name)}: this unit was edited, or is older than release 0.10.0; put your changes in a drop-in with "systemctl edit ${name}", delete the unit, and repeat this command`,
       )
   }
 

@@ -12,11 +12,6 @@ export const units = {
   changesTimer: 'diseq-changes.timer',
 } as const
 
-/** Release 0.9.0 and earlier watched the files with these units. */
-export const retiredUnits = ['', '-config', '-guards', '-denials', '-accounts'].map(
-  (part) => `diseq-backup${part}.path`,
-)
-
 export type Layout = ReturnType<typeof layoutOf>
 
 export function layoutOf(root: string) {
@@ -36,8 +31,6 @@ export function layoutOf(root: string) {
     unit,
     /** Drop-ins apply in the order of their names, so the `override.conf` of `systemctl edit` has the last word. */
     generated: (name: string) => `${unit(name)}.d/10-install.conf`,
-    /** Release 0.9.0 and earlier moved an operator's edits of a unit here. */
-    adopted: (name: string) => `${unit(name)}.d/20-adopted.conf`,
   }
 }
 

@@ -1,6 +1,6 @@
 // Everything that the service reads or writes in a home. These run as the home's owner (state/home/owner-process.ts), because a
 // compromised node can replace any of its files by a symlink. Their arguments and results cross a process boundary.
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { parseDocument } from 'yaml'
 import { checkAccessSettings } from '../../state/home/access-checks.ts'
@@ -64,8 +64,6 @@ export const tasks = {
 
   /** Replaces the backup on the local disk. */
   async copyHome(node: NodeHome, directory: string): Promise<Contents> {
-    // The job of 0.9.0 kept these in the copy.
-    for (const name of ['settings.json', 'locks.json']) rmSync(join(directory, name), { force: true })
     const settings = loadSettings(node)
     return backUp({ home: node.home, directory, settings, hasKeys: true, hasDatabase: true, ...listeners })
   },

@@ -186,7 +186,7 @@ async function readSettings({ system, env: ofUnit, home, others: [settings] }: J
   return { env, node, unsaved }
 }
 
-/** Creates the directory of the local copy, and gives it to the home's owner. Up to 0.9.0 it was root's.
+/** Creates the directory of the local copy, and gives it to the home's owner.
  *  @returns its real path. @throws ServiceError */
 async function prepareCopy({ system, home }: Job, directory: string): Promise<string> {
   const owner = otherOwnerOf(home)

@@ -24,16 +24,16 @@ const localVariables =
   /^(DISEQ_HOME=|DISEQ_LOG_|DISEQ_KEEP_GUARDS=on$|BACKUP_DIR=|RESTIC_CACHE_DIR=|RESTIC_PASSWORD_FILE=\/etc\/diseq\/)/
 
 /** Whether a variable belongs in diseq.env or backup.env. */
-export function isSetting(name: string, value: string): boolean {
+function isSetting(name: string, value: string): boolean {
   return /^(DISEQ|BACKUP|RESTIC)_/.test(name) && !localVariables.test(`${name}=${value}`)
 }
 
-/** Splits the value of an `Environment=` line. Each assignment comes with its text, which may have quotes. */
-export function assignmentsIn(line: string): { text: string; name: string; value: string }[] {
+/** Splits the value of an `Environment=` line. An assignment may have quotes. */
+function assignmentsIn(line: string): { name: string; value: string }[] {
   return (line.match(/(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"'])+/g) ?? []).map((text) => {
     const plain = text.replace(/"((?:[^"\\]|\\.)*)"|'([^']*)'/g, '$1$2').replace(/\\(["\\$`])/g, '$1')
     const [name = '', ...value] = plain.split('=')
-    return { text, name, value: value.join('=') }
+    return { name, value: value.join('=') }
   })
 }
 

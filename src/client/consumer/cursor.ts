@@ -143,8 +143,8 @@ export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
   return checkpoint !== undefined && checkpoint.height < cursor.checkpoint.height
 }
 
-/** The canonical form of a cursor. `pin` and `since` are left out once the anchor has reached them, because the Python
- *  verifiers of earlier releases refuse fields that they do not know. */
+/** The canonical form of a cursor. `pin` and `since` are left out once the anchor has reached them, because they
+ *  have no effect from then on. */
 export function withPin(position: Cursor, pin: Pin | undefined): Cursor {
   const { type, namespace, namespaces, from, number, next, checkpoint, since = 0 } = position
   // Every message gets a cursor, and object spreads would take most of that time.

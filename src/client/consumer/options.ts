@@ -9,8 +9,8 @@ export interface FollowerOptions extends ClientOptions {
   readonly trust: Trust
   /** Blocks per request. A span proof may cover more. */
   readonly pageBlocks?: number
-  /** While there are no new blocks, one node holds a request open. The others, and older nodes, are polled at this
-   *  interval, and the others less often once the reader has been idle for a while. */
+  /** While there are no new blocks, one node holds a request open. The others are polled at this
+   *  interval, and less often once the reader has been idle for a while. */
   readonly pollMs?: number
   /** Interval between cross-checks of a block with another node. */
   readonly crossCheckMs?: number

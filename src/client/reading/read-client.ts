@@ -416,13 +416,5 @@ export class ReadClient {
 
 /** The validator set changes up to a height, from nodes that have that block. */
 function linksOf(context: CallContext, height: number): Promise<readonly SetLinkJson[]> {
-  return linksUpTo(height, async (after) => {
-    try {
-      return (await requestJson(context, { path: setsPath(after) })).body
-    } catch (error) {
-      // A node without this route predates validator set changes.
-      if (error instanceof ClientError && error.status === 404) return undefined
-      throw error
-    }
-  })
+  return linksUpTo(height, async (after) => (await requestJson(context, { path: setsPath(after) })).body)
 }

@@ -15,7 +15,7 @@ export type RepeatReason = keyof typeof repeatsMax
 export class Balancers {
   readonly #addresses = new Map<string, { nodeId: string | undefined; streak: number; hasChanged: boolean }>()
 
-  /** Records which node has responded at an address. Older nodes do not say. */
+  /** Records which node has responded at an address. A proxy's own response names none. */
   heard(address: string, instance: string | undefined): void {
     const nodeId = withoutInstance(instance)
     const known = this.#addresses.get(address)

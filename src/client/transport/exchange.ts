@@ -151,10 +151,8 @@ export async function replyOf(
 /** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
  *  for an unknown route. */
 export function isNotThere(reply: Pick<Reply, 'status' | 'body'>): boolean {
-  const { reasonCode, detail } = (reply.body ?? {}) as { reasonCode?: unknown; detail?: unknown }
-  // Nodes of release 0.5.0 and earlier say so only in words.
-  const isRoute = reasonCode === 'no-such-route' || startsWith(detail, 'There is no such route')
-  return isNodesNotFound(reply) && !isRoute
+  const { reasonCode } = (reply.body ?? {}) as { reasonCode?: unknown }
+  return isNodesNotFound(reply) && reasonCode !== 'no-such-route'
 }
 
 /** Whether a response is a node's own 404, for a resource or for a route. */

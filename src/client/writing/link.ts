@@ -1,12 +1,10 @@
 // A link is a client's connection to one run of one node (protocol CL4). Every request names that node, and what the client
 // knows about the node ends with the link. Each link sends the queue from its head, and a node keeps the order of what it
 // acknowledges. So every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
-import type { AccountReply } from '../../core/types/index.ts'
-import { ClientError, isDenied, rethrowNamingRoutes } from '../transport/errors.ts'
-import { bodyOf, type Reply } from '../transport/exchange.ts'
+import { ClientError, rethrowNamingRoutes } from '../transport/errors.ts'
+import { bodyOf } from '../transport/exchange.ts'
 import type { CallContext, OneNode } from '../transport/options.ts'
 import { unlessFrozen } from '../transport/probes.ts'
-import { requestJson } from '../transport/requests.ts'
 import { childOf } from '../transport/signals.ts'
 import type { Anchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
@@ -39,8 +37,6 @@ export interface Handshake {
   readonly isAtTip: boolean
   /** Whether the node says that it lacks the first blocks. */
   readonly hasPruned: boolean
-  /** False for a node of release 0.9.0, which lets no browser send the header `diseq-request`. */
-  readonly marksRepeats: boolean
 }
 
 /** Finds out which node is at an address, and whether it has the anchor.
@@ -60,19 +56,7 @@ export async function shakeHands(
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
   const { nodeId } = status
   const { isReady = true, isAtTip = isReady, firstHeight = 1 } = bodyOf<Status>(status)
-  const hasTickets = status.settled !== undefined
-  if (anchor.sets !== undefined && !hasTickets) await requireReadRight({ ...own, nodeId })
-  return { node, nodeId, isReady, isAtTip, hasPruned: firstHeight > 1, marksRepeats: hasTickets }
-}
-
-/** The proofs of release 0.9.0 contain the messages. A node that gives none must get no message, because any node can claim
- *  to be of that release (protocol CL11). @throws ClientError */
-async function requireReadRight(context: OneNode): Promise<void> {
-  const { node } = context
-  const account = await requestJson(context, { path: '/v1/account' }).catch(unlessHidden)
-  if (account === undefined || bodyOf<AccountReply>(account).read !== 'none') return
-  const sentence = `${node} proves messages only to accounts that may read them: upgrade it to 0.10.0, or give the account "read: own"`
-  throw new ClientError('refused', sentence, { node, status: 403 })
+  return { node, nodeId, isReady, isAtTip, hasPruned: firstHeight > 1 }
 }
 
 function unlessTimeout(error: unknown): undefined {
@@ -82,12 +66,6 @@ function unlessTimeout(error: unknown): undefined {
 
 function explainProxyRefusal(error: unknown): never {
   rethrowNamingRoutes(error, 'a sender reach /v1/status, /v1/headers and /v1/messages/*')
-}
-
-/** A proxy may hide the account. The proofs then show whether the node serves them. */
-function unlessHidden(error: unknown): Reply | undefined {
-  if (error instanceof ClientError && (isDenied(error) || error.status === 404)) return undefined
-  throw error
 }
 
 /** Wakes one waiting loop. A ring is lost if no loop waits, so a loop must check its condition right before it waits. */
@@ -146,7 +124,7 @@ export class Link implements QueueReader {
   readonly #wants: (entry: Entry) => boolean
   readonly #ended: AbortController
   readonly #context: CallContext
-  readonly #name: string | undefined
+  readonly #name = Math.random().toString(36).slice(2)
   /** Lets `nextRequest` skip the blocked entries that it has already seen. Undefined if one of them may be free again. */
   #scan: Scan | undefined
   #writeCount = 0
@@ -155,7 +133,7 @@ export class Link implements QueueReader {
   /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
   constructor(
     sending: Sending,
-    { node, nodeId, isAtTip, hasPruned, marksRepeats }: Handshake,
+    { node, nodeId, isAtTip, hasPruned }: Handshake,
     { wants, earlier }: { readonly wants: (entry: Entry) => boolean; readonly earlier: Link | undefined },
   ) {
     const { context, queue } = sending
@@ -164,7 +142,6 @@ export class Link implements QueueReader {
     this.nodeId = nodeId
     this.isAtTip = isAtTip
     this.hasPruned = hasPruned
-    this.#name = marksRepeats ? Math.random().toString(36).slice(2) : undefined
     this.startedAtMs = this.activeAtMs = context.now()
     this.headSinceMs = earlier?.headSinceMs ?? this.startedAtMs
     this.#wants = wants
@@ -186,8 +163,8 @@ export class Link implements QueueReader {
   }
 
   /** Names a write, so that the node can tell if a proxy repeats it (protocol CL4). */
-  nextRequestId(): string | undefined {
-    return this.#name && `${this.#name}/${++this.#writeCount}`
+  nextRequestId(): string {
+    return `${this.#name}/${++this.#writeCount}`
   }
 
   /** Runs requests to the link's node. @throws ClientError, also if the node is frozen while another responds. */

@@ -1,21 +1,17 @@
 // Asks a node what has become of messages. With a genesis file, positions are proven (protocol CL11).
-import { verifyFinality } from '../../proofs/index.ts'
 import { heightOfPositionsProof, verifyPositions } from '../../proofs/positions.ts'
 import type { MessageId } from '../../core/types/index.ts'
 import { ClientError } from '../transport/errors.ts'
 import { bodyOf, type Reply } from '../transport/exchange.ts'
 import type { OneNode } from '../transport/options.ts'
 import { requestJson } from '../transport/requests.ts'
-import { messageProofPath } from '../json/paths.ts'
 import type { MessageState } from '../json/replies.ts'
-import { answerOf, fetchProof, type OfBlock } from '../verifying/fetch-proof.ts'
+import { answerOf, type OfBlock } from '../verifying/fetch-proof.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
 import type { Anchor, BlockName } from './anchor.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
-/** A node of release 0.9.0 proves one message per request. So that callers see progress, a lookup proves only this many. */
-export const singleProofsMax = 100
 
 export interface KnownState extends Omit<MessageState, 'state'> {
   /** `unproven` is the client's own state, for a final message whose proof did not fit into the response. */
@@ -74,10 +70,8 @@ export async function lookUp(
   { ids, isProven, waitMs = 0 }: Query,
 ): Promise<Lookup> {
   const sets = isProven ? anchor.sets : undefined
-  const ask = (route: string) =>
-    requestJson(context, { path: `/v1/messages/${route}`, json: JSON.stringify({ ids }), waitMs })
-  const withProofs = sets && (await ask('proofs').catch(unlessRouteIsMissing))
-  const reply = withProofs ?? (await ask('states'))
+  const path = `/v1/messages/${sets === undefined ? 'states' : 'proofs'}`
+  const reply = await requestJson(context, { path, json: JSON.stringify({ ids }), waitMs })
   const [states, watermark] = [statesIn(reply, ids), watermarkOf(reply)]
   const { node } = reply
   const finals = states.filter((each): each is Position => each.state === 'final')
@@ -91,8 +85,7 @@ export async function lookUp(
     return { states, watermark }
   }
   const proven = new Set<KnownState>()
-  const proofs = withProofs ? byBlock(context, sets, withProofs, finals) : oneByOne(context, sets, finals)
-  for await (const [{ block }, positions] of proofs) {
+  for await (const [{ block }, positions] of byBlock(context, sets, reply, finals)) {
     anchor.accept(context, { height: block.header.height, id: block.id })
     for (const position of positions) proven.add(position)
   }
@@ -101,12 +94,6 @@ export async function lookUp(
   const ifProven = (each: KnownState): KnownState =>
     each.state !== 'final' || proven.has(each) ? each : { id: each.id, state: 'unproven' }
   return { states: states.map(ifProven), watermark }
-}
-
-/** A node of release 0.9.0 takes the path for that of one message, and refuses the POST. */
-function unlessRouteIsMissing(error: unknown): undefined {
-  if (error instanceof ClientError && (error.status === 404 || error.status === 405)) return undefined
-  throw error
 }
 
 /** @throws ClientError unless the response has one state for each id, which a cached one would not. */
@@ -125,14 +112,12 @@ function statesIn(reply: Reply, ids: readonly MessageId[]): readonly KnownState[
   )
 }
 
-type Proofs = AsyncGenerator<[OfBlock, readonly Position[]]>
-
 async function* byBlock(
   context: OneNode,
   sets: KnownSets,
   reply: Reply,
   finals: readonly Position[],
-): Proofs {
+): AsyncGenerator<[OfBlock, readonly Position[]]> {
   const { blocks } = bodyOf<{ readonly blocks: unknown }>(reply, 'blocks')
   const byHeight = Map.groupBy(finals, ({ height }): number | undefined => height)
   for (const body of Array.isArray(blocks) ? blocks : []) {
@@ -143,15 +128,5 @@ async function* byBlock(
     const check = (proof: unknown) => verifyPositions({ trust: sets.trust, proof, positions })
     const answer = await answerOf(context, sets, { ...reply, body }, check)
     if (answer !== undefined) yield [answer, positions]
-  }
-}
-
-async function* oneByOne(context: OneNode, sets: KnownSets, finals: readonly Position[]): Proofs {
-  for (const position of finals.slice(0, singleProofsMax)) {
-    const { id, height, index } = position
-    const check = (proof: unknown) => verifyFinality({ trust: sets.trust, proof, id })
-    const answer = await fetchProof(context, sets, { path: messageProofPath(id, { height }) }, check)
-    if (answer?.block.header.height !== height || answer.index !== index) return
-    yield [answer, [position]]
   }
 }

@@ -13,9 +13,11 @@ import {
   lookUp,
   maxMessagesPerRequest,
   rejectionOf,
-  singleProofsMax,
   type Watermark,
 } from './lookup.ts'
+
+/** A sweep asks again at once only after a lookup of more ids than this. A smaller backlog can wait for the next sweep. */
+const backlogIdsMin = 100
 
 /** A node's states for an entry's messages, by their index. */
 type StatesByIndex = ReadonlyMap<number, KnownState>
@@ -84,7 +86,7 @@ export async function sweep(link: Link, isWatermarkLate = false): Promise<boolea
     const parts = partsOf(link.held.keys(), needsId)
     const hasProgress = parts.length > 0 && (await ask(link, parts, { isAwaited: false }))
     const isCallerWaiting = firstOf(link, (entry) => link.isAwaited(entry)) !== undefined
-    hasMore = hasProgress && !isCallerWaiting && idsOf(parts).length > singleProofsMax
+    hasMore = hasProgress && !isCallerWaiting && idsOf(parts).length > backlogIdsMin
   }
   return isLate
 }

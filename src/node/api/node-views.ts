@@ -70,7 +70,7 @@ export interface ChangeRequestsView {
   readonly height: Height
   readonly requests: readonly {
     readonly id: string
-    /** Makes the commands of release 0.9.0 refuse an id's first 20 digits, which two requests can share. */
+    /** Always true, because two requests can share the start of their ids. It is a documented field of the API. */
     readonly needsWholeId: true
     readonly state: 'open' | 'expired' | 'applied' | 'superseded'
     readonly summary: string

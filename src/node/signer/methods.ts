@@ -25,8 +25,6 @@ export interface Introduction {
   readonly vrfKey: string
   /** All signatures in the signer's double-sign protection record, which retains only the most recent heights. */
   readonly entries: readonly SignedPayload[]
-  /** Nodes of release 0.9.0 send an `open` request only if this is set. */
-  readonly canOpen?: true
 }
 
 /** Sent with every request. */

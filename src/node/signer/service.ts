@@ -30,7 +30,7 @@ interface SignerLog {
   error(fields: object, text: string): void
 }
 
-export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'canOpen'> {
+export interface SignerServiceOptions extends Omit<Introduction, 'entries'> {
   readonly record: SigningRecord
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
@@ -155,7 +155,7 @@ export class SignerService {
     if (halt !== undefined) log.error({ ...about, ...halt }, staleRecord)
     if (!client.isKnown) log.info({ node: client.name }, 'node connected')
     client.isKnown = true
-    return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
+    return { votingKey, vrfKey, entries: record.entries().map(payloadOf) }
   }
 
   /** Ends a recovery, in which a node collects from its peers the signatures that the record lacks. If several nodes

@@ -81,7 +81,7 @@ function scenarioOf(seed: number, random: Random): Scenario {
       ...{ pruningNodes: random.pick([[], [1], [1, 2]]), batchMaxDelayMs: 5, latencyMs: 10 },
     },
     balancer: { nodes: [1, 2], balancing: 'round-robin' },
-    oldNodes: [],
+    ticketlessNodes: [],
     hasTokens: false,
     endsIdle: false,
     faults,

@@ -63,7 +63,7 @@ export function generateScenario(seed: number): Scenario {
       latencyMs: random.pick([2, 20, 80]),
     },
     balancer,
-    oldNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
+    ticketlessNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
     hasTokens,
     endsIdle: random.chance(0.1),
     faults,

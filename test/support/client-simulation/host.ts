@@ -15,8 +15,8 @@ interface HostOptions {
   readonly chain: Chain
   readonly node: SimulatedNode
   readonly peerId: PeerId
-  /** Like release 0.9.0, it gives no tickets. */
-  readonly isOld: boolean
+  /** It gives no tickets, like a node that has too many open ones. */
+  readonly lacksTickets: boolean
 }
 
 export class Host {
@@ -86,7 +86,7 @@ export class Host {
     const reset = () => finish('reset')
     const onBytes = (bytes: Buffer) => {
       if (!this.#open.has(reset)) return
-      const body = hasHead ? bytes : readHead(bytes, receiver, this.#options.isOld)
+      const body = hasHead ? bytes : readHead(bytes, receiver, this.#options.lacksTickets)
       hasHead = true
       if (body.length > 0) receiver.data(body)
     }
@@ -139,14 +139,14 @@ export class Host {
 }
 
 /** Passes on the head, which Node writes in one piece, and returns the rest. */
-function readHead(bytes: Buffer, receiver: Receiver, isOld: boolean): Buffer {
+function readHead(bytes: Buffer, receiver: Receiver, lacksTickets: boolean): Buffer {
   const end = bytes.indexOf('\r\n\r\n')
   const [first = '', ...lines] = bytes.subarray(0, end).toString().split('\r\n')
   const headers = lines.map((line) => {
     const colon = line.indexOf(':')
     return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()]
   })
-  const known = headers.filter(([name]) => !(isOld && ['diseq-ticket', 'diseq-settled'].includes(name ?? '')))
+  const known = headers.filter(([name]) => !(lacksTickets && name === 'diseq-ticket'))
   receiver.head(Number(first.split(' ')[1]), Object.fromEntries(known))
   return bytes.subarray(end + 4)
 }

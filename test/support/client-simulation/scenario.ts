@@ -108,8 +108,8 @@ export interface WorldPlan {
   readonly seed: number
   readonly chain: ChainPlan
   readonly balancer: { readonly nodes: readonly number[]; readonly balancing: Balancing }
-  /** Nodes that behave like release 0.9.0, in that they give no tickets. */
-  readonly oldNodes: readonly number[]
+  /** Nodes that give no tickets, as when too many are open. */
+  readonly ticketlessNodes: readonly number[]
   readonly hasTokens: boolean
   readonly faults: readonly Fault[]
 }

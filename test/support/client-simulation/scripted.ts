@@ -17,7 +17,7 @@ export async function passes({ chain, writer, reader, ...script }: Script): Prom
   const report = await run({
     seed,
     balancer: { nodes: [1, 2], balancing: 'round-robin' },
-    oldNodes: [],
+    ticketlessNodes: [],
     hasTokens: false,
     endsIdle: false,
     faults,

@@ -23,7 +23,7 @@ export class World {
   token: string | undefined
 
   constructor(scenario: WorldPlan, context: Context) {
-    const { seed, balancer, oldNodes } = scenario
+    const { seed, balancer, ticketlessNodes } = scenario
     this.chain = new Chain(scenario.chain, context)
     const alone = {
       seed: -seed - 1,
@@ -34,8 +34,14 @@ export class World {
     }
     this.foreignChain = new Chain({ ...scenario.chain, ...alone }, context)
     this.hosts = this.chain.nodes.map((node) => {
-      const isOld = oldNodes.includes(node.number)
-      return new Host({ name: `node${node.number}`, chain: this.chain, node, peerId: node.peerId, isOld })
+      const lacksTickets = ticketlessNodes.includes(node.number)
+      return new Host({
+        name: `node${node.number}`,
+        chain: this.chain,
+        node,
+        peerId: node.peerId,
+        lacksTickets,
+      })
     })
     this.chain.onChange = (node) => this.hosts[node]?.noteChange()
     const [node] = this.foreignChain.nodes
@@ -47,7 +53,7 @@ export class World {
       chain: this.foreignChain,
       node,
       peerId,
-      isOld: false,
+      lacksTickets: false,
     })
     this.foreignChain.onChange = () => this.foreignHost.noteChange()
     const random = Random.stream(seed, 'balancer')

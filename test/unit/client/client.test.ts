@@ -170,7 +170,7 @@ test('what is no node is told from one, and named by its address', async () => {
     () => new Response(null, { status: 404 }),
     () => json(404, {}),
     () => json(404, { title: 'Not Found', status: 404, code: 'not-found' }),
-    () => problem(404, 'There is no such route; /openapi.json lists them.'),
+    () => json(404, { type: 'urn:diseq:problem:not-found', reasonCode: 'no-such-route' }),
     () => json(200, { status: 'ok' }),
   ]
   for (const other of others) {

@@ -24,9 +24,8 @@ export async function runningView({ home, node }: Place): Promise<AccessView> {
   })
   if (reply.ok) {
     const view = (await reply.json()) as AccessView
-    // A node of release 0.9.0 lacks these two lists. One that is not ready may lack blocks, and so the requests in them.
-    const { deniedCompanies = [], restored = [] } = view
-    return { ...view, deniedCompanies, restored, hasAllRequests: view.hasAllRequests && isReady }
+    // A node that is not ready may lack blocks, and so the requests in them.
+    return { ...view, hasAllRequests: view.hasAllRequests && isReady }
   }
   await reply.body?.cancel()
   throw new Failure(`${node}: the node answered ${reply.status}; use the token in ${homePaths(home).token}`)

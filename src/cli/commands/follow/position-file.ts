@@ -122,7 +122,7 @@ export class PositionFile {
     return this.#saving
   }
 
-  /** Readers of earlier releases take no lock, and not every file system has locks. */
+  /** Checks for another writer, because not every file system has locks. */
   #write(path: string, position: object): void {
     const found = contentOf(path)
     if (found !== undefined && found !== this.#content)

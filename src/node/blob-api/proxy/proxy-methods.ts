@@ -202,7 +202,7 @@ export class ProxyMethods implements CallHandler {
   }
 
   /** Tries each node, retrying while none responds. Submissions fail over only if the first node has certainly not
-   *  accepted them, because a node of 0.9.0 ignores their nonce, and the chain would include both copies. */
+   *  accepted them. Otherwise the call times out, and the client's retry is sent with the same nonce. */
   async #forward({ method, params, signal }: Request, untilMs: number): Promise<unknown> {
     const isSubmit = method === 'blob.Submit'
     while (performance.now() < untilMs && !signal.aborted) {

@@ -29,7 +29,7 @@ function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
   return `diseq/1${isPermissioned ? ' permissioned' : ''} ${stated}`
 }
 
-/** Companies have a word of their own, because release 0.9.0 reads only numbers after `denies/`. */
+/** Lists validator indexes: denied keys after `denies/`, and denied companies after `expels/`. */
 function denialsOf(denied: readonly AnnouncedDenial[]): string {
   const denies = denied.filter((each) => typeof each === 'number')
   const expels = denied.flatMap((each) => (typeof each === 'string' ? Number.parseInt(each, 10) : []))

@@ -31,8 +31,8 @@ export function writePorts(
   return {
     isNearTip,
     submitMessages: admitWrites(sources, { messageStates, isNearTip, syncStatus }),
-    // Whether clients may rely on these message states. Those of release 0.7.0 and earlier resend a message that is reported
-    // as unknown, even to a node that has pruned its block, so a wrong answer could make it final twice.
+    // Whether clients may rely on these message states. A client that omits `since` may resend a message that is reported
+    // as unknown to a node that has pruned its block, so a wrong answer could make it final twice.
     vouchesFor: (ids, states) => {
       if (!usesStateSync && replica.sets.newest.set.eraBlocks === 0) return true
       const hasUnknown = states.some(({ state }) => state === 'unknown')

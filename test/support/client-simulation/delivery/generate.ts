@@ -75,7 +75,7 @@ export function generateDelivery(seed: number): DeliveryScenario {
   const offsetsMs = [8_000, 600_000, setChanges.length > 0 ? 600_000 : 86_400_000]
   return {
     ...plainWorld,
-    oldNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
+    ticketlessNodes: random.chance(0.3) ? nodes.filter(() => random.chance(0.5)) : [],
     seed,
     chain: {
       ...{ seed, validators, followers, faultModel, pruningNodes, retention },

@@ -76,4 +76,4 @@ export interface DeliveryScenario extends WorldPlan {
 }
 
 /** The client simulator's own seeds cover other chains and credentials. */
-export const plainWorld = { oldNodes: [], hasTokens: false } as const
+export const plainWorld = { ticketlessNodes: [], hasTokens: false } as const

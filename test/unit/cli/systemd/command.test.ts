@@ -150,31 +150,6 @@ test('a repeated installation writes nothing, and neither restarts the node nor 
   assert.doesNotMatch(await service('install'), /^write|restart|back up/m)
 })
 
-test('a server of 0.9.0 upgrades: its path units go, and its adopted variables move to diseq.env', async (t) => {
-  const { home, state, service, layout } = aServer(t)
-  await service('install', '--home', home, ...withBackups)
-  const node = layout.unit('diseq.service')
-  const released = readFileSync(node, 'utf8').replace(
-    /^EnvironmentFile=(.*)\nLoadCredential=.*/m,
-    'EnvironmentFile=-$1',
-  )
-  writeFileSync(node, released)
-  for (const path of [layout.nodeVariables, layout.unit('diseq-changes.service')]) rmSync(path)
-  writeFileSync(layout.unit('diseq-backup-config.path'), '[Path]\n')
-  const adopted = layout.adopted('diseq.service')
-  writeFileSync(
-    adopted,
-    '[Service]\nEnvironment=DISEQ_MAX_PEERS=17 "A=a b"\nEnvironment=DISEQ_PEX=on\nMemoryMax=4G\n',
-  )
-  // A later drop-in has overridden one of them.
-  state.shown = 'Environment=DISEQ_MAX_PEERS=17 "A=a b" DISEQ_PEX=off\n'
-  await service('install')
-  assert.match(readFileSync(layout.nodeVariables, 'utf8'), /^DISEQ_MAX_PEERS=17\nDISEQ_PEX=off\n$/m)
-  assert.equal(readFileSync(adopted, 'utf8'), '[Service]\nEnvironment="A=a b"\nMemoryMax=4G\n')
-  assert.equal(existsSync(layout.unit('diseq-backup-config.path')), false)
-  assert(state.commands.includes('systemctl disable --now diseq-backup-config.path'))
-})
-
 test('no refusal about backups or monitoring keeps the node down', async (t) => {
   const { root, home, state, service, layout } = aServer(t)
   const empty = join(root, 'empty')

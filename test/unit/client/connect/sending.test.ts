@@ -42,15 +42,6 @@ async function aNetwork(intercept = (_path, pass) => pass(), more = {}) {
   return { node, diseq, paths, finalize, texts }
 }
 
-/** Makes the node look like release 0.9.0, with an account that may read this much. */
-const asEarlier = (read: string) => async (path, pass) => {
-  if (path === '/v1/messages/proofs') return problem(405, 'method-not-allowed')
-  if (path === '/v1/account') return Response.json({ read })
-  const response = await pass()
-  for (const name of ['diseq-ticket', 'diseq-settled']) response.headers.delete(name)
-  return response
-}
-
 test('sendMany stops at a repeat in its input, says what was stored, and fails again on a retry', async () => {
   const { diseq, texts } = await aNetwork()
   const input = ['a', 'b', 'a', 'c'].map((text) => entry(text))
@@ -116,24 +107,6 @@ test('a wait refuses a position that its proof does not show', async () => {
     await sending
     await assert.rejects(diseq.close(), { code: 'bad-proof' })
   }
-})
-
-test('a node of release 0.9.0 proves each message, or gets none that it could not prove', async () => {
-  const reader = await aNetwork(asEarlier('own'))
-  const sending = reader.diseq.send([entry('a'), entry('b')], { wait: 'final' })
-  await reader.finalize()
-  assert.deepEqual(
-    (await sending).map(({ index }) => index),
-    [0, 1],
-  )
-  assert.equal(reader.paths.filter((path) => path.endsWith('/proof')).length, 2)
-
-  const writer = await aNetwork(asEarlier('none'))
-  const refusal = { status: 403, mayBecomeFinal: false, message: /upgrade it/ }
-  await assert.rejects(writer.diseq.send(entry('a'), { wait: 'final' }), refusal)
-  await assert.rejects(writer.diseq.send(entry('b')), refusal)
-  await writer.diseq.close()
-  assert.deepEqual(writer.texts(), [])
 })
 
 test('a wait for an id fails at once if no node will prove it', async () => {
