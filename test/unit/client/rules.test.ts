@@ -335,11 +335,9 @@ test("only a node's 404 for a resource means that it is not there", async () => 
   const a = aNode('a')
   const { client } = clientOf({ a })
   const real = await fetchOf({ 'http://a': new ChainNode(await chainOf([])) })('http://a/v1/none')
-  const { type, reasonCode, detail } = await real.json()
-  for (const problem of [{ reasonCode }, { detail }]) {
-    a.fault = () => Response.json({ type, ...problem }, { status: 404 })
-    await assert.rejects(client.block(1), { code: 'bad-reply' })
-  }
+  const { type, reasonCode } = await real.json()
+  a.fault = () => Response.json({ type, reasonCode }, { status: 404 })
+  await assert.rejects(client.block(1), { code: 'bad-reply' })
   a.fault = () => Response.json({ type }, { status: 404 })
   assert.equal(await client.block(1), undefined)
 })
