@@ -1,5 +1,6 @@
-// Refuses access settings that are unsafe or unclear. A node makes these checks before it opens its database, so the previous
-// release can still run the home. They only read files, so a command can make them while that release is running.
+// Refuses access settings that are unsafe or ambiguous. A node runs these checks before it opens its database, so if
+// one fails after an upgrade, the operator can still go back to the previous release. The checks only read files, so a
+// command can also run them while the node is running.
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type AccountsFile, restrictsReading, splitEntry } from '../accounts/index.ts'
@@ -41,10 +42,12 @@ export async function checkAccessSettings(home: string, settings: Settings): Pro
   if (file === undefined) return
   requireAnonymousEntries(file, path, config)
   requireLatestFile(home, path)
-  // A node that has run refuses only the entries, so that neither an edit nor an adopted guard stops a validator.
+  // Entries without an owner stop only a closed node's first start. Later, the node starts and just refuses those
+  // entries, so that a config edit or a guard adopted from peers cannot take a validator offline.
   if (isClosedNode(config) && !(isThere(paths.database) && isThere(paths.upgraded)))
     await requireOwners(home, file, settings)
-  // Releases up to 0.9.0 admitted every peer to such a node. Dropping its sentries or followers unasked could halt the chain.
+  // Accounts that restrict reading make a node permissioned, which they did not up to release 0.9.0. The operator of
+  // such a home must choose explicitly, because silently dropping its sentries or followers could halt the chain.
   const isImplied =
     permissioningOf(settings) === 'by-accounts' && restrictsReading(effectiveAccounts(file, config))
   if (isFromEarlierRelease(home) && isImplied)
@@ -61,7 +64,8 @@ export function unreadFiles(home: string, config: NodeConfig): string[] {
     .filter((path) => resolve(path) !== resolve(accountsPathOf(home, config)) && isThere(path))
 }
 
-/** `diseq init` writes a config.yaml, so having one does not show that the operator's settings are in it. @throws HomeError */
+/** Refuses a misnamed `config.yml` if there is no config.yaml, or if it has access options that are set nowhere else.
+ *  The mere presence of config.yaml is not enough, because `diseq init` always writes one. @throws HomeError */
 function requireNoUnreadGuards(unread: string, path: string, settings: Settings): void {
   const isOnlyThere = (key: (typeof accessOptions)[number]) =>
     !(key in settings.chosen) && new RegExp(`^[^#\\n]*\\b${key}\\b`, 'm').test(readTextFile(unread))
@@ -75,7 +79,7 @@ function unreadFile(unread: string, path: string): HomeError {
   )
 }
 
-/** Whether a release up to 0.9.0 has run the home, or the one that it was restored from, and no later release has. */
+/** Whether the home, or the one that it was restored from, was last run by release 0.9.0 or earlier. */
 export function isFromEarlierRelease(home: string): boolean {
   const { database, heldAccess, upgraded } = homePaths(home)
   return (isThere(database) || isThere(heldAccess)) && !isThere(upgraded)
@@ -91,7 +95,8 @@ export function listedPeersOf({
   return [...new Set(entries.map((entry) => splitEntry(entry.slice(entry.lastIndexOf('/') + 1)).peer))]
 }
 
-/** @throws HomeError with the steps that give an owner to each entry that a closed node would refuse. */
+/** A closed node refuses listed peers and accounts that have no owner. @throws HomeError with the command that fixes
+ *  each. */
 async function requireOwners(
   home: string,
   { accounts = {} }: AccountsFile,
@@ -101,7 +106,8 @@ async function requireOwners(
   const validators = await latestValidators(home)
   const owned = config.allowlist.filter((entry) => splitEntry(entry).owner !== undefined)
   const exempt = [...owned, ...config.denylist, ...validators.map(({ peerId }) => peerId)]
-  // `access allow` edits config.yaml, which a variable or a flag overrides.
+  // Suggest `diseq access allow` only if the allowlist comes from config.yaml. That command edits the file, so it would
+  // have no effect if a variable or flag overrides the list.
   const source = sourceOf(settings, 'allowlist') ?? 'config.yaml'
   const stepFor = (peer: string) =>
     source === 'config.yaml'
@@ -122,7 +128,8 @@ async function requireOwners(
     )
 }
 
-/** Those with voting power in the newest set that the home has. */
+/** The validators with voting power in the newest set that the home knows: from its database, checkpoint or genesis
+ *  file. */
 async function latestValidators(home: string): Promise<readonly Validator[]> {
   const paths = homePaths(home)
   // Loads the storage code only when it is needed.
@@ -134,15 +141,16 @@ async function latestValidators(home: string): Promise<readonly Validator[]> {
   return validators.filter(({ power }) => power > 0)
 }
 
-/** Until a node starts with another accounts file, `diseq accounts` edits the previous one. A revocation there must not be lost.
- *  @throws HomeError */
+/** Refuses to switch to another accounts file if the previous one was edited more recently. Until the node starts with
+ *  the new path, `diseq accounts` still edits the previous file, so a revocation made there would be lost. @throws
+ *  HomeError */
 function requireLatestFile(home: string, path: string): void {
   const { hadAccounts } = homePaths(home)
   if (!isThere(hadAccounts)) return
   const previous = accountsPathOf(home, { accountsFile: readTextFile(hadAccounts) })
   const isNewer = () =>
     statSync(previous).mtimeMs > statSync(path).mtimeMs && readTextFile(previous) !== readTextFile(path)
-  // The previous file may be gone, or out of this process's reach.
+  // Errors are ignored, because the previous file may have been deleted, or be unreadable for this process.
   if (quietly(isNewer))
     throw new HomeError(
       'wrong-config',
@@ -150,8 +158,10 @@ function requireLatestFile(home: string, path: string): void {
     )
 }
 
-/** An absent entry admits everybody, which only the author of a file with just the other one can have meant. On a closed node
- *  it admits nobody. @param config undefined for a file without a home. @throws HomeError with the lines to add. */
+/** Requires the file to say what anonymous clients and anonymous peers may do, because a missing entry gives them
+ *  unlimited access. There are two exceptions: a file that has only one of these entries and no accounts, whose author
+ *  clearly left the other open, and a closed node, where a missing entry gives no access.
+ *  @param config undefined if the file is checked without a home. @throws HomeError with the lines to add. */
 export function requireAnonymousEntries(
   file: AccountsFile,
   path: string,
@@ -168,8 +178,8 @@ export function requireAnonymousEntries(
   )
 }
 
-/** Records that the home needs no upgrade step, so that restricting reading later is not taken for an earlier release's
- *  setting. @throws the system error */
+/** Records that the home needs no upgrade step. If its operator later restricts reading, that is then not mistaken for
+ *  a setting from release 0.9.0 or earlier, which would stop the node. @throws the system error */
 export function markUpgraded(home: string): void {
   const { upgraded } = homePaths(home)
   if (!isThere(upgraded)) replaceFileSync(upgraded, '')

@@ -12,7 +12,7 @@ import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
 import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
-/** Each is guaranteed a connection. */
+/** Maximum number of peers in all accounts together. It is limited because each such peer is guaranteed a connection. */
 const accountPeersMax = 1_000
 
 /** A new file, which admits nobody. */
@@ -45,7 +45,8 @@ export function accountsDocument(text: string, lineCounter = new LineCounter()):
   return parseDocument(plain, { lineCounter, schema: 'failsafe', uniqueKeys: false })
 }
 
-/** The reverse of `accountsDocument`. Quoted values keep the escapes of characters that it would replace or remove. */
+/** Serializes a document from `accountsDocument`. Unusual spaces and invisible characters in quoted values are
+ *  escaped, because `accountsDocument` would otherwise replace or remove them at the next read. */
 export function accountsText(document: Document): string {
   return document
     .toString({ lineWidth: 0, verifyAliasOrder: false })
@@ -53,7 +54,8 @@ export function accountsText(document: Document): string {
 }
 
 /** @param path for errors.
- *  @param acceptsAmbiguous for a backup's file, which cannot be corrected before it is restored.
+ *  @param acceptsAmbiguous tolerates ambiguous values. A backup's file needs this, because the operator can correct it
+ *  only after restoring it.
  *  @throws HomeError 'wrong-config' */
 export function readAccountsFile(
   text: string,
@@ -93,19 +95,20 @@ export function missingAccounts(path: string, settings: Settings): HomeError {
   return new HomeError('missing', `${path}: not found${cause}; ${remedy}`)
 }
 
-/** Whether the node is closed and has never had accounts, so that a missing file is new rather than lost. */
+/** Whether the node is closed and has never had accounts. A missing accounts file then has not been lost, but has yet
+ *  to be created. */
 export function awaitsAccounts(settings: Settings): boolean {
   const isUnset = (key: 'requireAccounts' | 'accountsFile') => sourceOf(settings, key) === undefined
   return closesAccounts(settings.config) && isUnset('requireAccounts') && isUnset('accountsFile')
 }
 
-/** Bytes, from text such as `20GB` or `1.5 GiB`; undefined if it is no size. */
+/** Parses a size such as `20GB` or `1.5 GiB` into bytes; undefined if the text is not a valid size. */
 export function sizeOf(text: string, { acceptsAmbiguous = false } = {}): number | undefined {
   const size = /^((?:\d{1,3}(?:[_ ]\d{3})+|\d+)(?:\.\d+)?(?:e\d+)?) *(?:([kmgtp])(i?)b?|b|bytes?)?$/i
   const [, digits = '', prefix, binary] = size.exec(text) ?? []
   const power = prefix === undefined ? 0 : 1 + 'kmgtp'.indexOf(prefix.toLowerCase())
   const bytes = Math.round(Number(digits.replace(/[_ ]/g, '')) * (binary ? 1024 : 1000) ** power)
-  // In many languages, the point in `1.000` separates thousands.
+  // `1.000` is ambiguous, because many languages use the point as a thousands separator.
   const isAmbiguous = (prefix === undefined ? /\.\d+$/ : /^[1-9]\d{0,2}\.000$/).test(digits)
   return digits !== '' && Number.isFinite(bytes) && (acceptsAmbiguous || !isAmbiguous) ? bytes : undefined
 }
@@ -113,9 +116,10 @@ export function sizeOf(text: string, { acceptsAmbiguous = false } = {}): number 
 class Reader {
   readonly #document: Document
   readonly #acceptsAmbiguous: boolean
-  /** What each alias stands for. The library would search the whole document for each one. */
+  /** The target of each YAML alias, collected in one pass. The library would search the whole document for each alias. */
   readonly #aliased = new Map<unknown, unknown>()
-  /** The fields of each entry, so that one that is merged many times is read once; undefined while it is being read. */
+  /** Cache of each entry's fields, so that an entry that is merged many times is read only once. The value is
+   *  undefined while the entry is being read, which detects an entry that merges itself. */
   readonly #merged = new Map<unknown, Fields | undefined>()
   /** The account that has each token and peer. */
   readonly #owners = new Map<string, string>()
@@ -136,17 +140,19 @@ class Reader {
   file(): AccountsFile {
     const { contents } = this.#document
     const parts = this.#pairs(contents, 'the file')
-    // As in a Compose file, `x-…` holds values for aliases.
+    // Top-level keys that start with `x-` are ignored. As in Docker Compose, they hold values for YAML aliases to refer
+    // to.
     const used = [...parts].filter(([name]) => !name.startsWith('x-'))
     requireKnown(used, 'the file', ['accounts', ...Object.keys(anonymousFields)])
     const anonymous = Object.entries(anonymousFields)
       .filter(([name]) => parts.has(name))
       .map(([name, known]) => [name, this.#entry(parts.get(name)?.value, name, known)])
-    // The last account may have been deleted by hand. Alone, an empty `accounts:` is what remains of a longer file.
+    // An empty `accounts:` is allowed, because the last account may have been deleted by hand. But if the file has
+    // nothing else, it was probably truncated.
     const listed = parts.get('accounts')?.value
     const isEmpty = listed === undefined || (isScalar(listed) && listed.value === '')
     if (isEmpty && anonymous.length === 0) throw new Fault(listed, 'the file has no entries')
-    // `diseq accounts` edits the list in place.
+    // The list must not be an alias, because `diseq accounts` edits it in place.
     if (isAlias(listed)) throw new Fault(listed, 'accounts must be listed here, not by an alias')
     const accounts = [...(isEmpty ? [] : this.#pairs(listed, 'accounts'))].map(([name, { value: node }]) => {
       const letters = name.replace(/\p{Join_Control}/gu, '')
@@ -176,7 +182,8 @@ class Reader {
       )
     if (entry.burstBytes !== undefined && entry.bytesPerDay === undefined)
       throw new Fault(fields.get('burstBytes')?.value, `${name}: burstBytes requires bytesPerDay`)
-    // `{ read: all }` looks like a reader's entry, but would write anywhere. Peers have no other right than to write.
+    // An entry must state its write rights: `{ read: all }` looks read-only, but would allow unlimited writes.
+    // `anonymousPeers` is exempt, because it has no `read` field that could mislead.
     const namesWrites = fields.has('bytesPerDay') || fields.has('namespaces') || !known.includes('read')
     if (!namesWrites && !this.#acceptsAmbiguous)
       throw new Fault(
@@ -230,7 +237,8 @@ class Reader {
     })
   }
 
-  /** An entry's own fields, and those that it merges with `<<: *plan`. Its own come first, then earlier merges. */
+  /** An entry's own fields, plus those that it merges with `<<: *plan`. Its own fields take precedence, then earlier
+   *  merges. */
   #fields(node: unknown, name: string): Fields {
     const map = this.#resolved(node)
     const known = this.#merged.get(map)
@@ -282,8 +290,8 @@ function requireKnown(
       )
 }
 
-/** YAML reads `a, b` as one value, where its author probably meant two. It also joins an unquoted value with a following line
- *  that is indented further, such as a list's next item. */
+/** Refuses an unquoted namespace that was probably meant as several. YAML reads `a, b` as one value, and also joins a
+ *  value with a following line that is indented further, such as a misaligned list item. */
 function requireOneName(node: unknown, separator: RegExp, account: string): void {
   if (!isScalar(node) || node.type?.startsWith('QUOTE')) return
   const [text, [start = 0, end = 0] = []] = [String(node.value).trim(), node.range ?? undefined]
@@ -300,7 +308,7 @@ function patternOf(text: string): string | undefined {
   return stem.includes('*') || Buffer.byteLength(stem) > maxNamespaceBytes ? undefined : text
 }
 
-/** Also accepts the token itself. */
+/** Parses a token's hash. If the text is the token itself, this returns its hash. */
 function hashOf(text: string): string | undefined {
   if (/^diseq_[\w-]{43,}$/.test(text)) return tokenHashOf(text)
   return /^[0-9a-f]{64}$/.exec(plainHex(text.replace(/ +-$/, '')))?.[0]

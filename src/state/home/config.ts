@@ -51,7 +51,8 @@ const yamlFaults: Partial<Record<ErrorCode, string>> = {
   MULTIPLE_DOCS: 'unexpected second YAML document',
 }
 
-/** Options whose default opens the node, so that a lost value must not stand for the default. */
+/** Options whose default leaves the node open. An empty value for one of these is an error, instead of meaning the
+ *  default. */
 const guards: readonly OptionKey[] = [
   'closed',
   'permissioned',
@@ -105,7 +106,7 @@ export function reloadSettings(
   const paths = homePaths(home)
   const text = isThere(paths.config) ? readTextFile(paths.config) : undefined
   const file = text === undefined ? {} : readConfigFile(text, paths.config)
-  // A full disk or a mistaken `>` empties a file, which may have been that of a permissioned node.
+  // An empty file is refused, because a full disk or a mistaken `>` may have wiped the settings of a permissioned node.
   if (text?.trim() === '' && (flags.permissioned ?? environment.permissioned) === undefined)
     throw new HomeError(
       'wrong-config',
@@ -119,7 +120,7 @@ export function reloadSettings(
   const kept = isThere(paths.hadAccounts) ? { ...recorded, requireAccounts: 'on' as const } : recorded
   const isClosedChain = chosen.closed === undefined && isClosedGenesis(paths.genesis)
   const decided = guardOptions({ chosen, kept }, isClosedChain)
-  // No source may readmit a peer that another denies.
+  // The denylists of all sources are merged instead of overriding each other, so that none can readmit a denied peer.
   const denylist = [...new Set([file, environment, flags].flatMap((layer) => layer.denylist ?? []))]
   return {
     config: checkTogether({ ...defaultConfig(), ...kept, ...chosen, ...decided, denylist }),
@@ -129,7 +130,8 @@ export function reloadSettings(
   }
 }
 
-/** What sets an option, as an operator would name it; undefined if it has its default. */
+/** The flag, environment variable or file that sets an option, for error messages; undefined if the option has its
+ *  default. */
 export function sourceOf({ layers, kept }: Settings, key: OptionKey): string | undefined {
   if (key in layers.flags) return flagNameOf(key)
   if (key in layers.environment) return environmentNameOf(key)
@@ -217,7 +219,8 @@ function readEnvironment(env: Environment): Values {
       if (isServiceVariable(name, text)) continue
       throw unknownOption(`environment variable ${name}`, name, [...names.keys(), ...otherEnvironmentNames])
     }
-    // `DISEQ_HTTP=${HTTP:-}` in a compose file sets nothing. An empty list is a value.
+    // An empty variable, as from `DISEQ_HTTP=${HTTP:-}` in a Compose file, counts as unset. For a list option it means
+    // an empty list.
     if (plainValue(text) === '' && optionOf(key).type.isList !== true) continue
     values[key] = fromText(key, text, `environment variable ${name}`)
   }
@@ -261,7 +264,8 @@ function checkTogether(config: NodeConfig): NodeConfig {
       `viewTimeoutCapMs (${viewTimeoutCapMs}) must be at least viewTimeoutMs (${viewTimeoutMs})`,
     )
   }
-  // A node cannot know how far an inbox has come, so any block that it deletes may be the next one that an inbox needs.
+  // An inbox contract on Ethereum needs attestations of consecutive blocks. A node cannot know how far each inbox has
+  // got, so any block that it pruned might be the next one needed.
   if (config.attest === 'on' && config.history !== 'all')
     throw new HomeError(
       'wrong-config',

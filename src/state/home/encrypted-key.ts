@@ -7,12 +7,12 @@ import { fromHex, toHex } from '../../core/crypto/native/index.ts'
 const mark = 'diseq-sealed-key'
 const cipher = 'aes-256-gcm'
 const tagBytes = 16
-/** Each guess costs 64 MiB and about 200 ms. */
+/** The scrypt cost. Each passphrase guess takes 64 MiB and about 200 ms. */
 const costLog2 = 16
 const costLog2Max = 20
 
-/** A validator's key files share a salt, so one derivation serves all files read together. The cache is then cleared,
- *  because a heap snapshot would expose the passphrase. */
+/** Cache of the last derived key. A validator's key files share a salt, so one slow derivation serves all files read
+ *  together. The cache is cleared right afterwards, because a heap snapshot would expose the passphrase. */
 let derived: { readonly from: string; readonly key: Buffer } | undefined
 
 export function isEncrypted(text: string): boolean {

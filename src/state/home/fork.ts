@@ -79,7 +79,7 @@ export async function followBlock(home: string, name: string): Promise<string | 
   // Move the database first, so that a crash between the two steps leaves the fork unresolved.
   if (aside !== undefined) {
     renameSync(paths.database, aside)
-    // A dangling symlink would be mistaken for an unmounted disk.
+    // If `database` is a symlink, recreate its target. A dangling symlink would be mistaken for an unmounted disk.
     if (paths.database !== join(home, 'database')) mkdirSync(paths.database)
   }
   const file = new ForkFile(paths.forks)

@@ -7,7 +7,7 @@ interface GenesisTimeProblem {
   readonly reason: string
 }
 
-/** More than the clock skew between honest machines. */
+/** How far the genesis time may be ahead of the local clock. It allows for the clock skew between machines. */
 const futureMaxMs = 60_000
 /** No DISEQ chain is older. An earlier time is in seconds, or comes from a clock with a dead battery. */
 const earliestMs = Date.UTC(2020, 0, 1)

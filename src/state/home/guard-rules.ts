@@ -1,4 +1,5 @@
-// Decides which guards a node has, and which it may adopt from its peers. docs/reference/access.md has the same table.
+// Decides which guards a node has, and which it may adopt from its peers. A guard is an option that keeps outsiders
+// out: `closed`, `permissioned` or `requireAccounts`. docs/reference/access.md has these rules as a table.
 import { type NodeConfig, optionOf } from './options.ts'
 
 export type Guard = 'closed' | 'permissioned' | 'requireAccounts'
@@ -6,11 +7,12 @@ export type Guard = 'closed' | 'permissioned' | 'requireAccounts'
 export interface GuardSources {
   /** What the operator has set, in config.yaml, variables or flags. */
   readonly chosen: Partial<NodeConfig>
-  /** From guards.yaml, and `requireAccounts` if the node has had accounts. */
+  /** What the node remembers from earlier runs: guards.yaml, and `requireAccounts` if it has had accounts. */
   readonly kept: Partial<NodeConfig>
 }
 
-/** An option has the value that the operator chose. Otherwise it is on if it is implied or kept. */
+/** Resolves the guard options. A value that the operator has set always wins. Otherwise an option is on if it was kept
+ *  from an earlier run, or if the chain id or another option implies it. */
 export function guardOptions(
   { chosen, kept }: GuardSources,
   isClosedChain: boolean,
@@ -18,7 +20,8 @@ export function guardOptions(
   const decide = (key: Guard | 'keepGuards', isImplied: boolean): 'on' | 'off' =>
     chosen[key] ?? (isImplied || kept[key] === 'on' ? 'on' : 'off')
   const closed = decide('closed', isClosedChain)
-  // A path with a typo, or on a disk that is not mounted, must not open the node.
+  // A custom accounts path makes that file required. Otherwise a typo or an unmounted disk would start the node without
+  // accounts.
   const path = chosen.accountsFile ?? kept.accountsFile
   const isElsewhere = path !== undefined && path !== optionOf('accountsFile').default
   return {
@@ -29,7 +32,8 @@ export function guardOptions(
   }
 }
 
-/** `by-accounts`: nothing has decided the option, so the node is permissioned while its accounts restrict reading. */
+/** Whether the node is permissioned. `by-accounts` means that the option is not set, so the node is permissioned
+ *  whenever its accounts restrict reading. */
 export function permissioningOf({
   config,
   chosen,
@@ -37,13 +41,16 @@ export function permissioningOf({
   return config.permissioned === 'on' ? 'on' : (chosen.permissioned ?? 'by-accounts')
 }
 
-/** Whether the node is permissioned while its host is. Each of these options, if off, opens a node on purpose. */
+/** Whether the node may become permissioned because a validator or one of its bootstrap or persistent peers is
+ *  (protocol C14). It may not if the operator has set `permissioned`, or has opened it on purpose by turning off
+ *  `closed` or `keepGuards`. */
 export function mayInheritPermissioning(settings: Parameters<typeof permissioningOf>[0]): boolean {
   const { closed, keepGuards } = settings.chosen
   return permissioningOf(settings) === 'by-accounts' && closed !== 'off' && keepGuards !== 'off'
 }
 
-/** The guards that a node is without and would adopt, because its operator has not turned them off. */
+/** The guards that a node lacks and would adopt if its network has them. Those that the operator has turned off are
+ *  left out. */
 export function lackingGuards(
   { config, chosen, kept }: GuardSources & { readonly config: NodeConfig },
   { hasAccounts, isRestored }: { readonly hasAccounts: boolean; readonly isRestored: boolean },

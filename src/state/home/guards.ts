@@ -1,5 +1,5 @@
-// Writes guards.yaml, which config.ts reads: the guards that a node has had, so that it does not start without them when a
-// flag, a variable or a file is lost (docs/run/permissioned.md).
+// Writes guards.yaml, which config.ts reads. It records the guards that a node has had, such as `permissioned`, so that
+// losing a flag, a variable or config.yaml does not open the node at its next start (docs/run/permissioned.md).
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { stringify } from 'yaml'
 import { replaceFileSync } from '../storage/whole-file.ts'
@@ -10,7 +10,7 @@ const keys = ['closed', 'permissioned', 'requireAccounts', 'accountsFile'] as co
 const introduction =
   '# Written by the node: the guards that it or its network has had. config.yaml, variables and flags override them.\n'
 
-/** Records the guards among these options. @throws the system error */
+/** Writes those of the guard options that differ from their defaults to guards.yaml. @throws the system error */
 export function recordGuards(home: string, config: Pick<NodeConfig, (typeof keys)[number]>): void {
   const path = homePaths(home).guards
   const lines = keys
@@ -20,8 +20,9 @@ export function recordGuards(home: string, config: Pick<NodeConfig, (typeof keys
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) replaceFileSync(path, text)
 }
 
-/** Records which accounts file the node has, with or without `keepGuards`.
- *  @param accountsFile undefined if it has none. @throws the system error */
+/** Records the path of the node's accounts file in `had-accounts`. Unlike guards.yaml, this does not depend on
+ *  `keepGuards`.
+ *  @param accountsFile undefined if the node has none. @throws the system error */
 export function recordAccounts(home: string, accountsFile: string | undefined): void {
   const path = homePaths(home).hadAccounts
   if (accountsFile === undefined) rmSync(path, { force: true })
@@ -29,8 +30,10 @@ export function recordAccounts(home: string, accountsFile: string | undefined): 
     replaceFileSync(path, accountsFile)
 }
 
-/** Turns `keepGuards` on for a stopped node. Unlike its variable, the file does not stop an older release during a rollback.
- *  @param accountsFile is recorded. A path that already is stays, unless `isReplacing`. @throws the system error */
+/** Turns `keepGuards` on for a stopped node, by creating guards.yaml. A file is used because an older release ignores
+ *  it after a rollback, whereas it would refuse to start with an unknown environment variable.
+ *  @param accountsFile the path to record. One that is already recorded is replaced only if `isReplacing`.
+ *  @throws the system error */
 export function keepGuards(
   home: string,
   accountsFile: string | undefined,

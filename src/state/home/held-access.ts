@@ -1,13 +1,15 @@
-// The tokens, peers and anonymous rights that an old copy of a home has brought back. The operator may have revoked any of them
-// since, so the node refuses them until `diseq access confirm`. Tokens that are issued later are not among them.
+// Reads held-access.json: the tokens, peers and anonymous rights that came back with a restored backup or snapshot. The
+// operator may have revoked any of them since that copy was made, so they are held (suspended) until
+// `diseq access confirm`. Tokens issued after the restore are not affected.
 import { isJson } from '../../util/json.ts'
 import { HomeError } from './home-error.ts'
 import { isThere, readTextFile } from './text.ts'
 
-/** Token hashes, peer ids and the names of anonymous entries, by their entry: `account NAME` or `peer ID`. */
+/** The held credentials (token hashes, peer ids or the name of an anonymous entry), keyed by `account NAME` or
+ *  `peer ID`. */
 type HeldAccess = Readonly<Record<string, readonly string[]>>
 
-/** @throws HomeError if the file is damaged, which must not admit what it held. */
+/** @throws HomeError if the file is damaged. Treating it as empty would admit the credentials that it held. */
 export function readHeldAccess(path: string): HeldAccess {
   const text = isThere(path) ? readTextFile(path) : '{}'
   const held: unknown = isJson(text) ? JSON.parse(text) : undefined

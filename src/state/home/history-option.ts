@@ -4,7 +4,7 @@ import { keywordOf, type OptionType, type Read } from './option-types.ts'
 export type History = 'all' | 'eras' | `${number}${'h' | 'd'}`
 
 const hourMs = 3_600_000
-/** "m" is no unit, because it could mean minutes or months. */
+/** "m" is not accepted as a unit, because it could mean minutes or months. */
 const units = [
   { pattern: /^(h|hrs?|hours?)$/, hours: 1 },
   { pattern: /^(d|days?)$/, hours: 24 },

@@ -1,4 +1,5 @@
-// Holds the access that an old copy of a home brings back, whether the copy is a backup or a machine snapshot.
+// Holds (suspends) the tokens and peers that come back with a restored backup or machine snapshot, because they may
+// have been revoked since. held-access.ts reads the resulting file.
 import { type AccountsFile, anonymousGrants } from '../accounts/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { isFromEarlierRelease, listedPeersOf, markUpgraded } from './access-checks.ts'
@@ -23,21 +24,25 @@ export function holdAccess(home: string, files: readonly AccountsFile[], peers: 
   return entries.length > 0
 }
 
-/** Holds everything that the home's own settings admit.
- *  @param environments the variables that its node may run with. @returns as `holdAccess`. @throws as `holdAccess` */
+/** Holds every account and listed peer in the home's own settings, as after a machine snapshot was restored.
+ *  @param environments the sets of environment variables that its node may run with.
+ *  @returns as `holdAccess`. @throws as `holdAccess` */
 export function holdOwnAccess(home: string, environments: readonly Variables[]): boolean {
   const configs = [{}, ...environments].map((env) => loadConfig({ home, env }))
-  // A flag may have named the file that the node last loaded.
+  // Include the accounts file that the node last loaded, because a flag may have named it, and flags are not visible
+  // here.
   const { hadAccounts } = homePaths(home)
   const lastLoaded = isThere(hadAccounts) ? [{ accountsFile: readTextFile(hadAccounts) }] : []
   const paths = new Set([...configs, ...lastLoaded].map((config) => accountsPathOf(home, config)))
   const files = [...paths].filter((path) => isThere(path)).map(accountsToHold)
-  // A home that has never run would otherwise pass for one of an earlier release once it holds access.
+  // Mark the home first. Otherwise held-access.json would make a home that has never run look like one from an earlier
+  // release.
   if (!isFromEarlierRelease(home)) markUpgraded(home)
   return holdAccess(home, files, configs.flatMap(listedPeersOf))
 }
 
-/** Accepts an ambiguous value, which the node refuses when it starts. @throws HomeError */
+/** Reads an accounts file in order to hold its entries. Ambiguous values are tolerated here; the node reports them
+ *  when it starts. @throws HomeError */
 export function accountsToHold(path: string): AccountsFile {
   return readAccountsFile(readTextFile(path), path, { acceptsAmbiguous: true })
 }

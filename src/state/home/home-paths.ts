@@ -9,25 +9,28 @@ export interface HomePaths {
   readonly accounts: string
   /** What the accounts have spent of their quotas. */
   readonly balances: string
-  /** The calls of `blob.Submit` whose clients have no result. */
+  /** The `blob.Submit` calls whose clients have not received a result, so that their retries are recognized. */
   readonly blobCalls: string
   /** When and from where peers and tokens were last seen. */
   readonly lastSeen: string
   /** The incoming validators of the change requests that this node's validator has signed. */
   readonly incoming: string
-  /** Optional, from release 0.9.0: the incoming keys of each denied company, in the requests that were open at its denial. */
+  /** Optional, written only by release 0.9.0: for each denied validator, the new keys in the change requests that were
+   *  open when it was denied. */
   readonly denials: string
-  /** The validators that each validator's node last said it denies. */
+  /** The denials that each validator's node last announced (protocol C11). */
   readonly announcedDenials: string
   /** The open change requests that the node has found on the chain, and the ids that it has seen. */
   readonly requests: string
   /** Optional: the tokens and peers of a backup or snapshot that the operator has not confirmed yet. */
   readonly heldAccess: string
-  /** Optional: the guards that the node has had, which replace the defaults of their options. */
+  /** Optional: the guards, such as `permissioned`, that the node has had. They stay on unless the operator turns them
+   *  off. */
   readonly guards: string
-  /** Names the accounts file that the node last loaded, so that it does not start without accounts. */
+  /** Holds the path of the accounts file that the node last loaded. While it exists, the node refuses to start without
+   *  accounts. */
   readonly hadAccounts: string
-  /** Exists while the node is permissioned because its host is. */
+  /** Exists while the node is permissioned because a peer that supplies its blocks is (protocol C14). */
   readonly hostPermissioned: string
   /** Exists once the home needs none of the upgrade steps in access-checks.ts. */
   readonly upgraded: string
@@ -46,16 +49,18 @@ export interface HomePaths {
   readonly damagedDatabase: string
   /** The database that state sync is downloading, which starts at the latest era. */
   readonly joiningDatabase: string
-  /** The old database, briefly, while the state sync database replaces it. */
+  /** The old database, for the moment in which the one from state sync replaces it. */
   readonly leftDatabase: string
   /** This node's signatures, for double-sign protection. Stored outside the database, so that restoring one never rolls
    *  back the other. */
   readonly signingRecord: string
   /** Socket of the remote signer that uses this home's keys and signing record. */
   readonly signerSocket: string
-  /** With a retention period: how long the node has run since it got its blocks. */
+  /** If `history` is a period: how long the node has been running since it received its blocks, which limits their
+   *  pruning. */
   readonly blockAges: string
-  /** With a remote signer: the last block that the signer has signed, while this node lacks it. */
+  /** With a remote signer: the height of the last block that the signer has signed, as long as this node lacks that
+   *  block. */
   readonly missingBlock: string
   /** Forks that the node has detected, and the block that its operator chose in each. */
   readonly forks: string
@@ -69,7 +74,8 @@ export interface HomePaths {
   readonly restoring: string
   /** Exists in a home that was restored as a rehearsal, which must not start. */
   readonly rehearsal: string
-  /** In Kubernetes: the pod and the keys that this home was checked for. */
+  /** In Kubernetes: the pod name and peer id that this home was last checked for, so that another pod does not use its
+   *  keys. */
   readonly pod: string
   /** The node's log, which `devnet` writes. */
   readonly log: string
@@ -89,7 +95,8 @@ export interface HomePaths {
 
 export function homePaths(home: string): HomePaths {
   const keys = join(home, 'keys')
-  // Replacement databases are renamed into place, so they must be siblings on the same disk.
+  // Follow a symlink to the real database directory. Replacement databases are renamed into place, so they must be
+  // created beside it, on the same disk.
   const database = behindLinks(join(home, 'database'))
   return {
     config: join(home, 'config.yaml'),

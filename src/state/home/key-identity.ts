@@ -1,5 +1,6 @@
-// Tells which key a file holds, without its passphrase. Encrypting a key again changes its file entirely, so the home
-// records the public key of each file that `sealKeys` has read or written. A backup can then tell that from another key.
+// Identifies the key in an encrypted file without its passphrase. Re-encrypting a key changes its file completely, so
+// the home records the public key of each encrypted file that `sealKeys` reads or writes. A backup can then tell a
+// re-encrypted key from a different one.
 import { publicKeyOf, fromHex, sha256Hex } from '../../core/crypto/native/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import type { PublicKey } from '../../core/types/index.ts'
@@ -15,7 +16,7 @@ function recordOf(home: string): string {
   return isThere(encryptedKeys) ? readTextFile(encryptedKeys) : ''
 }
 
-/** Call before a file gets its new text. */
+/** Records that these encrypted file contents hold this seed. Call it before rewriting a key file. */
 export function recordKeyTexts(home: string, seed: Uint8Array, texts: readonly string[]): void {
   const lines = texts.filter(isEncrypted).map((text) => `${hashOf(text)} ${publicKeyOf(seed)}\n`)
   replaceFileSync(homePaths(home).encryptedKeys, recordOf(home) + lines.join(''), { mode: 0o600 })

@@ -35,14 +35,16 @@ interface Rotation {
   readonly retired: string
 }
 
-/** The voting key is last, so a rotation is complete once it is in place. */
+/** The key files, in the order in which they are replaced. The voting key is last, so a rotation is complete once it
+ *  is in place. */
 const seeds = ['nodeSeed', 'vrfSeed', 'votingSeed'] as const
 const nextFolder = 'next'
 const retiredFolder = 'retired'
-/** Beside the waiting keys, if they may have signed in another copy of the home. */
+/** A marker file beside the new keys. It means that they may already have signed in another copy of this home. */
 const distrustName = 'may-have-signed'
 
-/** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk. */
+/** The directory in which new keys wait until the rotation finishes, laid out like a home. It is inside `keys/`, so
+ *  that they are on the same disk as the current keys, which may be a specially protected one. */
 export function waitingHome(home: string): string {
   return join(homePaths(home).keys, nextFolder)
 }
@@ -76,20 +78,21 @@ export function retiredHomes(home: string): string[] {
     .filter((each) => isThere(homePaths(each).votingSeed))
 }
 
-/** Makes the waiting keys, if any, begin with a signing recovery. The present key's recovery may have ended by then. */
+/** Marks the new keys of an unfinished rotation, if any, so that they start with a signing recovery. They need their
+ *  own marker, because the current key's recovery may have ended by the time they are put in place. */
 export function distrustWaitingKeys(home: string): void {
   const next = waitingHome(home)
   if (exists(next)) replaceFileSync(join(next, distrustName), '')
 }
 
-/** Checks that a copy has the keys of one validator, although a rotation replaces them one at a time. Call it after copying
- *  them. @throws HomeError */
+/** Checks that a copy of the key files is not a mix of old and new keys, which can happen because a rotation replaces
+ *  them one at a time. Call it after copying them. @throws HomeError */
 export function requireWholeKeySet(copy: string, home: string): void {
   const next = waitingHome(home)
   const textOf = (each: string, name: (typeof seeds)[number]) =>
     quietly(() => readFile(homePaths(each)[name]).toString('hex'))
   const isSame = (one: string, name: (typeof seeds)[number]) => textOf(one, name) === textOf(copy, name)
-  // In this order, a rotation that ends between the two checks fails the second.
+  // The order of the two checks matters: a rotation that finishes between them escapes the first, but fails the second.
   const isHalfRotated =
     exists(homePaths(next).votingSeed) && isSame(next, 'nodeSeed') && !isSame(next, 'votingSeed')
   if (isHalfRotated || !seeds.every((name) => isSame(home, name)))
@@ -121,13 +124,16 @@ export async function finishRotation(
       const sets = database === undefined ? [] : await readServedSets(database)
       requireDispensable(oldKey, { ...genesis, ...sets.at(-1)?.set })
       const number = database === undefined ? 0 : readSigningNumber(database)
-      // Until the record is replaced, the node may have run and signed again.
+      // Copy the old keys and signing record even if an interrupted call has done so, because the node may have signed
+      // more since. Once the record is the new key's, the retired copy must not be overwritten.
       const hasOldRecord = !isRecordOf(votingKey, paths.signingRecord)
       if (hasOldRecord) copyFiles(home, retired, ['signingRecord', ...seeds])
       await onRetired(peerIdOfHome(retired))
-      // A thief of the old key may have signed a request, which would go on admitting its nodes here.
+      // Forget the incoming validators that were approved with the old key. If that key was stolen, the thief may have
+      // signed a change request, which would otherwise keep admitting the thief's nodes here.
       rmSync(paths.incoming, { force: true })
-      // From here until the voting key is replaced, a node refuses to start with another key's record.
+      // A crash between the next two writes is safe: the signing record then belongs to another key than the voting
+      // key, so a node refuses to start.
       const chain = { genesisHash: genesis.hash, faultModel: genesis.faultModel }
       const mayHaveSigned =
         exists(join(next, distrustName)) || isRecovering(retired, { ...chain, votingKey: oldKey })
@@ -143,7 +149,8 @@ export async function finishRotation(
   }
 }
 
-/** The others must finalize the change request without this validator. @throws HomeError */
+/** Refuses the rotation unless the other validators are a quorum, because they must finalize the change request
+ *  without this one. @throws HomeError */
 function requireDispensable(
   key: PublicKey,
   set: Pick<Genesis, 'validators' | 'limits' | 'faultModel'>,
@@ -157,7 +164,7 @@ function requireDispensable(
   )
 }
 
-/** A record that cannot be decoded may have been recovering too. */
+/** Whether the home's signing record is in recovery. One that cannot be decoded is assumed to be. */
 function isRecovering(home: string, owner: Parameters<typeof readRecord>[0]): boolean {
   const path = homePaths(home).signingRecord
   if (!exists(path)) return false
@@ -169,7 +176,7 @@ function isRecordOf(votingKey: PublicKey, path: string): boolean {
   return exists(path) && Buffer.from(readFile(path)).includes(votingKey)
 }
 
-/** Deletes the files that `from` lacks. */
+/** Copies the named files. If one is missing in `from`, it is deleted in `to`. */
 function copyFiles(
   from: string,
   to: string,

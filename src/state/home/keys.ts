@@ -158,11 +158,13 @@ export function publicNodeKeyOf(home: string): Pick<PublicKeys, 'peerId' | 'node
   return { peerId: peerIdOf(nodeKey), nodeKey }
 }
 
-/** The second remedy is for files truncated by a full disk when they were created. */
+/** Advice for a missing or damaged key. Its second half is for key files that a full disk truncated when they were
+ *  created. */
 const restore =
   'restore it from your backup, or, if these keys were never used, delete the "keys" directory and generate new ones'
 
-/** @throws HomeError 'not-mounted' if a previously used home has no keys at all. */
+/** The advice to give if one of the home's key files is missing.
+ *  @throws HomeError 'not-mounted' if a previously used home has no keys at all. */
 function remedyFor(home: string): string {
   const paths = homePaths(home)
   requireDisk(paths.votingSeed)

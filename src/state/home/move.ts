@@ -11,7 +11,7 @@ import { canReplacePath } from './root-paths.ts'
 import { withTasks } from './owner-process.ts'
 import { readTextFile } from './text.ts'
 
-/** What root leaves to the home's owner wherever that user could redirect it. */
+/** The steps of a move. Root runs each as the home's owner if that user could redirect its paths with a symlink. */
 export const tasks = {
   requireUnused,
   anchorLinks,
@@ -43,16 +43,18 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
   const isOpen = (path: string) => owner !== undefined && canReplacePath(path, owner)
   const isClosed = owner !== undefined && closedAbove(source, owner) !== undefined
   await withTasks({ owner, tasks, url: import.meta.url, cwd: source }, async (runTask) => {
-    // The child begins in the home, because it may be unable to reach it.
+    // The child process starts with the home as its working directory, and uses a relative path if its user cannot
+    // enter a directory above the home.
     const inside = isClosed ? '.' : source
     await runTask('requireUnused', inside)
     await runTask('anchorLinks', inside, source)
     if (isOpen(dirname(target))) await runTask('makeParent', target)
     else tasks.makeParent(target)
-    // The rename replaces only an empty directory.
+    // Remove a MOVED note left by an earlier move, because a rename can replace only an empty directory.
     if (isOpen(target)) await runTask('removeNote', target)
     else tasks.removeNote(target)
-    // A rename follows the symlinks on the way to its entries, but not the entries themselves.
+    // A rename follows symlinks in the parent directories of its paths, but not in their last components. So root may
+    // do it unless the owner can redirect one of the parents, or a symlink that led to the source.
     const isLed = isOpen(from) && source !== resolve(from)
     if (isLed || isOpen(dirname(target)) || (!isClosed && isOpen(dirname(source))))
       await runTask('rename', source, target, to)
@@ -109,7 +111,8 @@ async function requireUnused(home: string): Promise<void> {
     })
     await level?.close()
   }
-  // A signer that has signed nothing yet has only the lock.
+  // Check the lock even without a signing record, because a running signer that has signed nothing yet has only the
+  // lock.
   if (!exists(signingRecord) && !exists(`${signingRecord}.lock`)) return
   const unlock = await lockRecord(signingRecord)
   await unlock()

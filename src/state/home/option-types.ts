@@ -90,7 +90,8 @@ export const hostPortOrOff: OptionType<HostPort | undefined> = {
   toYaml: (value) => (value === undefined ? 'off' : formatHostPort(value)),
 }
 
-/** A file's path. A relative one starts at the home in config.yaml, and at the working directory elsewhere. */
+/** A file's path. A relative path is resolved against the home in config.yaml, and against the working directory in a
+ *  flag or environment variable. */
 export const filePath: OptionType<string> = {
   form: 'FILE',
   fromYaml: (value) => readPath(value, (path) => path),

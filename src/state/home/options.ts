@@ -29,7 +29,8 @@ interface Option<T> {
   readonly description: string
   /** Section heading in the example config. */
   readonly group: string
-  /** Differs between nodes on one machine, so `devnet` does not apply it to all of its nodes. */
+  /** Set if the value must differ between nodes on one machine, so that `devnet` does not apply it to all of its
+   *  nodes. */
   readonly isPerNode?: true
 }
 
@@ -191,7 +192,8 @@ const options = {
     description:
       'How long a leader waits for more pool commitments after it has a quorum. Up to the default, the wait is at most a sixth of a usual view.',
   }),
-  // With a longer rest, nodes without this setting would take a height for stalled, and its batches for overdue.
+  // The maximum is 500 ms. With a longer pause, nodes without this setting would consider the height stalled, and its
+  // batches overdue.
   blockIntervalMs: option(orAuto(integer({ min: 0, max: 500 })), undefined, pace, {
     description:
       'Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The first message after a pause and a full block do not wait. Give all validators the same value. auto: up to 30 ms, depending on the number of messages in the last block. 0: no wait. The synchronous model never waits, and allows only auto or 0.',

@@ -1,5 +1,6 @@
 // The child process of owner-process.ts. It loads its modules as root, because the program may be installed where the
-// home's owner cannot read it. It then becomes that user for good, and runs the tasks that its parent sends.
+// home's owner cannot read it. It then permanently drops its privileges to that user, and runs the tasks that its
+// parent sends.
 import { become } from '../storage/owner-reads.ts'
 import { toError } from '../../util/errors.ts'
 import type { Owner } from './owner.ts'
@@ -15,7 +16,8 @@ const [url = '', ownerJson = ''] = process.argv.slice(2)
 const owner: Owner = JSON.parse(ownerJson)
 const { tasks }: { tasks: Tasks } = await import(url)
 const passphraseFile = withHomeFolder(process.env.DISEQ_PASSPHRASE_FILE ?? '')
-// Only root may be able to read it.
+// Read the passphrase file now, because the owner may not be allowed to. Skip that if the owner could redirect its
+// path.
 if (passphraseFile && !canReplacePath(passphraseFile, owner)) holdFile(passphraseFile)
 become(owner)
 

@@ -1,5 +1,5 @@
-// Runs tasks as a home's owner, for a command that must stay root. A child process becomes that user, and gets the tasks'
-// arguments and returns their results through a pipe.
+// Runs tasks as a home's owner, for a command that must itself stay root. A child process drops its privileges to that
+// user, receives each task's arguments through a pipe, and sends back the result.
 import { type ChildProcess, fork } from 'node:child_process'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -18,19 +18,20 @@ export type Reply =
 
 export type Tasks = Readonly<Record<string, (...args: never[]) => unknown>>
 
-/** Runs one task at a time. */
+/** Runs a task by name. Only one may be running at a time. */
 export type RunTask<Own extends Tasks> = <Name extends keyof Own>(
   task: Name,
   ...args: Parameters<Own[Name]>
 ) => Promise<Awaited<ReturnType<Own[Name]>>>
 
-/** A task reports to these, and its caller sets them. */
+/** The callbacks through which a task reports warnings and progress. `withTasks` sets them. */
 export const listeners = {
   onWarning: (_text: string): void => undefined,
   onProgress: (_progress: CopyProgress): void => undefined,
 }
 
-/** The variables that the node's user may see. The others include the repository's credentials. */
+/** The `DISEQ_*` variables, which the node's user may see. The rest are withheld, because they may include the
+ *  credentials of the backup repository. */
 export function nodeVariablesIn(env: Readonly<Record<string, string | undefined>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(env).flatMap(([name, value]) =>
@@ -43,9 +44,9 @@ interface Options<Own extends Tasks> extends Partial<typeof listeners> {
   /** If undefined, the tasks run in this process. */
   readonly owner: Owner | undefined
   readonly tasks: Own
-  /** Of the module that exports them as `tasks`. */
+  /** The URL of the module that exports these tasks as `tasks`. The child process imports it. */
   readonly url: string
-  /** The child's working directory, which root enters for it. */
+  /** The child's working directory. The child enters it while still root, so the owner need not be able to reach it. */
   readonly cwd?: string
 }
 

@@ -1,4 +1,5 @@
-// Who owns a home, and which paths that user can reach or redirect.
+// Determines which user owns a home, and limits what root does there. That user could plant symlinks to make root read
+// or overwrite other files (README.md, "Root and a home's owner").
 import {
   lchownSync,
   lstatSync,
@@ -29,8 +30,9 @@ function users(): Owner[] {
 
 export function ownerOf(home: string): Owner {
   const { keys } = homePaths(home)
-  // Mounted secrets may belong to root, and so may a volume's top directory. A symlink's target comes last, because
-  // its own user or the home's has chosen it. Errors are ignored, because the owner can cause them.
+  // The owner is the first of these that is not root, since mounted secrets and a volume's top directory often belong
+  // to root. If `keys` is a symlink, its target counts only after the link and the home, because their owner chose that
+  // target. Errors are ignored, because the owner could cause them on purpose.
   const owners = [
     quietly(() => lstatSync(keys)),
     ...[home, keys].map((path) => quietly(() => statSync(path))),
@@ -43,7 +45,8 @@ function userOf({ uid, gid }: Owner = { uid: 0, gid: 0 }): Owner {
   return users().find((user) => user.uid === uid) ?? { uid, gid }
 }
 
-/** A missing home counts as that of the user who owns the directory above, and who can put a home there at any moment. */
+/** The stats of a path or, if it is missing, of its nearest existing parent, provided that the parent's owner can
+ *  reach it. That user counts as the owner of a missing home, because they could create it at any moment. */
 function nearestEntryOf(path: string): Stats | undefined {
   const entry = quietly(() => lstatSync(path))
   if (entry !== undefined) return entry
@@ -53,13 +56,16 @@ function nearestEntryOf(path: string): Stats | undefined {
   return above && closedAbove(path, above) === undefined ? above : undefined
 }
 
-/** The home's owner, if this process is root and the owner is not. Nobody else can run a node in a directory that only root
- *  can write to, even if its keys are mounted from another user's. @throws HomeError if others can change a home of root's. */
+/** The user whose rights a command must use: the home's owner, if this process is root and that user can write to the
+ *  home or redirect it. Otherwise undefined. A home that only root can write to is root's, even if its keys are
+ *  mounted from another user's directory.
+ *  @throws HomeError if the home is root's, but other users can change it. */
 export function otherOwnerOf(home: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const owner = ownerOf(home)
   if (owner.uid !== 0 && canReplacePath(`${home}/${newEntry}`, owner)) return owner
-  // Even below a closed directory, because a container may have mounted it.
+  // Refuse a home that others can write to even if they cannot enter a directory above it, because a container may have
+  // mounted the home directly.
   const stats = quietly(() => statSync(home))
   if (owner.uid === 0 && stats !== undefined && isShared(stats))
     throw new HomeError(
@@ -71,8 +77,8 @@ export function otherOwnerOf(home: string): Owner | undefined {
   return undefined
 }
 
-/** To whom root gives a restored home: its present owner, or if that is root, its former one, who must be able to reach it.
- *  Undefined if the files stay with the user who runs the command. */
+/** The user to whom root gives a restored home: its current owner or, if that is root, the owner of the backed-up
+ *  home. That user must be able to reach the home. Undefined if the files stay with the user who runs the command. */
 export function nextOwnerOf(home: string, former: Owner | undefined): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const here =
@@ -82,12 +88,13 @@ export function nextOwnerOf(home: string, former: Owner | undefined): Owner | un
   )
 }
 
-/** Does nothing while root works as the owner, whose files are its own already. */
+/** Changes a path's owner, without following a symlink. Does nothing unless this process is root: one that has dropped
+ *  its privileges creates files with the right owner anyway. */
 export function give(path: string, owner: Owner | undefined): void {
   if (owner !== undefined && process.geteuid?.() === 0) lchownSync(path, owner.uid, owner.gid)
 }
 
-/** The topmost directory on the way to a path that the user cannot enter. */
+/** The topmost parent directory of a path that the user cannot enter; undefined if the user can reach the path. */
 export function closedAbove(path: string, user: Owner): string | undefined {
   const forms = [resolve(path), quietly(() => realpathSync(path)) ?? []].flat()
   return forms.flatMap(parentsOf).find((directory) => {
@@ -108,15 +115,16 @@ export function requireReachable(home: string, owner: Owner): void {
   )
 }
 
-/** Whether the user can redirect a directory, or the paths in it. Root then must not work there. */
+/** Whether the user can redirect a directory or the paths in it, for example with a symlink. If so, root must not use
+ *  its own rights there. */
 export function canInterfere(directory: string, user: Owner): boolean {
   if (canReplacePath(`${directory}/${newEntry}`, user)) return true
   const entries = quietly(() => readdirSync(directory, { withFileTypes: true })) ?? []
   return entries.some((entry) => !entry.isFile() && lstatSync(`${directory}/${entry.name}`).uid === user.uid)
 }
 
-/** The only files that root writes because a home's settings name them. The name must be that of an accounts file, because
- *  root's backup job loads the environment files in this directory. */
+/** Whether root may write to this path just because a home's settings name it: only a YAML or JSON file in /etc/diseq
+ *  qualifies. Other names there are excluded, because root's backup job loads environment files from that directory. */
 export function isSharedAccountsName(path: string): boolean {
   return path === resolve(path) && /^\/etc\/diseq\/.*\.(ya?ml|json)$/.test(path)
 }
@@ -125,7 +133,8 @@ export function isSharedAccountsFile(path: string, user: Owner): boolean {
   return isSharedAccountsName(path) && !canReplacePath(path, user)
 }
 
-/** Creates the top of a missing directory in one such as /tmp, so that no other user can take its name. */
+/** As root, creates the first missing directory of a path if its parent is a sticky directory such as /tmp, so that no
+ *  other user can create it first. */
 export function claimDirectory(path: string, user?: Owner): void {
   if (process.geteuid?.() !== 0) return
   const top = [...parentsOf(resolve(path)), resolve(path)].find((each) => !quietly(() => lstatSync(each)))
@@ -148,9 +157,9 @@ export function reserveHome(home: string): () => void {
   return () => void quietly(() => rmdirSync(top))
 }
 
-/** Lets root read from a backup only what the user who owns its manifest could. That user can replace its files, and
- *  chooses whom the manifest names. @returns the function that ends this.
- *  @throws HomeError if yet another user could replace the backup. */
+/** Limits root's reads in a backup to what the owner of its manifest file could read. That user could replace the
+ *  backup's files with symlinks, and could write any owner into the manifest.
+ *  @returns a function that lifts the limit. @throws HomeError if a third user could replace the backup. */
 export function restrictRootIn(backup: string, manifest: string): () => void {
   if (process.geteuid?.() !== 0) return () => undefined
   const owner = userOf(quietly(() => lstatSync(`${backup}/${manifest}`)) ?? statSync(backup))
@@ -164,8 +173,9 @@ function isWithin(path: string, directory: string): boolean {
   return `${resolve(path)}/`.startsWith(`${resolve(directory)}/`)
 }
 
-/** Lets root read only what the owner could, and the paths that root has chosen, with everything below them.
- *  @returns the function that ends this. */
+/** Limits root's reads to what the owner could read, plus the `chosen` paths and everything below them, unless the
+ *  owner can redirect those.
+ *  @returns a function that lifts the limit. */
 export function restrictRoot(owner: Owner, chosen: readonly string[]): () => void {
   const isChosen = (path: string) => chosen.some((each) => isWithin(path, each))
   return restrictReads({ owner, isRoots: (path) => isChosen(path) && !canReplacePath(path, owner) })

@@ -14,8 +14,9 @@ export function readPassphrase(purpose: string, env: Environment = process.env):
   return readPassphrases(purpose, env)[0]
 }
 
-/** Like `readPassphrase`, followed by the legacy form if it differs: earlier releases kept a trailing carriage return,
- *  or a newline in the variable, and encrypted keys with it. */
+/** Like `readPassphrase`, but returns the forms to try: the passphrase, and then its untrimmed form if that differs.
+ *  Earlier releases did not strip a trailing carriage return, or a newline in the variable, so keys may be encrypted
+ *  with that form. */
 export function readPassphrases(
   purpose: string,
   env: Environment = process.env,

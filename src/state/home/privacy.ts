@@ -1,4 +1,5 @@
-// Keeps a home and its keys private to their user. The database holds every message, whatever the accounts allow.
+// Keeps a home and its keys private to their owner. The database holds every message, so a local user who could read it
+// would bypass the accounts' read restrictions.
 import { chmodSync, statSync } from 'node:fs'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -6,8 +7,9 @@ import { quietly } from '../../util/quietly.ts'
 
 const stickyBit = 0o1000
 
-/** Takes away the rights of the group and of others from the home, and from the database, which may be on another disk.
- *  A directory that this user does not own, such as the top of a volume, or that is shared like /tmp, stays as it is. */
+/** Removes all group and other permissions from the home, and from the database directory, which may be on another
+ *  disk. A directory is left unchanged if it is shared like /tmp, or if this user does not own it, as with the top of
+ *  a volume. */
 export function closeHome(home: string): void {
   for (const path of [home, homePaths(home).database])
     quietly(() => {
@@ -27,7 +29,8 @@ export function requirePrivateKeys(home: string): void {
   for (const path of exposedKeyFiles(home)) requirePrivateKey(path)
 }
 
-/** The key may have been copied already, so its owner must learn of it. @throws HomeError */
+/** Refuses a key file that other users can access, instead of silently fixing its mode: the key may already have been
+ *  copied, so the operator must be told. @throws HomeError */
 export function requirePrivateKey(path: string): void {
   if (isExposed(path))
     throw new HomeError(
@@ -36,7 +39,8 @@ export function requirePrivateKey(path: string): void {
     )
 }
 
-/** A file of another user may be readable by its group, because that is how a container gets a mounted secret. */
+/** Whether other users can read or write the file. Group access is allowed if the file belongs to another user,
+ *  because that is how a container gets a mounted secret. */
 function isExposed(path: string): boolean {
   const stats = quietly(() => statSync(path))
   if (process.platform === 'win32' || stats === undefined || !stats.isFile()) return false

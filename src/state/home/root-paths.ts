@@ -7,18 +7,19 @@ import { behindLinks } from '../storage/whole-file.ts'
 import { quietly } from '../../util/quietly.ts'
 import { HomeError } from './home-error.ts'
 
-/** As in Linux. */
+/** Maximum number of symlinks to follow in one path, as in Linux. */
 const linksMax = 40
 const stickyBit = 0o1000
 
-/** Stands for any entry that a directory does not have yet. */
+/** A placeholder file name. Checking `directory/newEntry` tells whether a user could interfere with a new file in that
+ *  directory. */
 export const newEntry = '.diseq-new-entry'
 
-/** Stands for any user who owns nothing on a path. */
+/** A placeholder for an arbitrary user who owns nothing on a path. */
 const nobody = { uid: 65_534, gid: 65_534 }
 
 interface Entry {
-  /** Has no symlink before its last name. */
+  /** A path whose parent directories contain no symlink. */
   readonly path: string
   readonly stats: Stats
 }
@@ -31,15 +32,16 @@ interface Users {
 
 interface Weakness extends Entry {
   readonly cause: 'owned' | 'writable' | 'loop'
-  /** The names that remain of the path, if the first is missing from this sticky directory. Root can close such a gap by
-   *  creating that entry first. */
+  /** Set if the next component does not exist and this is a sticky directory: the remaining components. Root can
+   *  remove this weakness by creating that entry before another user does. */
   readonly missing?: readonly string[]
 }
 
-/** The first entry through which the users could redirect a path. It follows the path as the kernel does, and checks each
- *  directory before its entry, so nothing that has passed can change afterwards. */
+/** The first entry through which the users could redirect a path; undefined if there is none. It resolves the path as
+ *  the kernel does, and checks each directory before the entry in it, so the users cannot change a part that has
+ *  already passed. */
 function weaknessOf(given: string, users: Users): Weakness | undefined {
-  // Not `resolve`, which would skip the symlink in `link/..`.
+  // `resolve` is not used, because it would shorten `link/..` without following the symlink.
   const names = namesOf(isAbsolute(given) ? given : `${process.cwd()}/${given}`)
   const top = { path: '/', stats: lstatSync('/') }
   let directory = top
@@ -86,7 +88,8 @@ function isSticky({ mode }: Stats): boolean {
   return (mode & stickyBit) !== 0
 }
 
-/** Whether a directory may be writable for others than its owner. An ACL that lets a user write sets the group's bit. */
+/** Whether users other than its owner may be able to write to a directory. This covers ACLs too, because an ACL that
+ *  lets a user write also sets the group write bit. */
 export function isShared(stats: Stats): boolean {
   return stats.isDirectory() && (stats.mode & 0o022) !== 0
 }
@@ -101,13 +104,15 @@ export function canReplacePath(path: string, user: Owner = nobody): boolean {
   return weaknessOf(path, users) !== undefined
 }
 
-/** The kernel's answers, because a restore asks for each of a million files. */
+/** Caches whether a user can write to a group-writable directory. Each check starts a child process, and a restore may
+ *  ask once for each of a million files. */
 const groupWritable = new Map<string, boolean>()
 
 function isWritableFor(user: Owner, { path, stats }: Entry): boolean {
   if (!isShared(stats)) return false
   if (stats.mode & 0o002) return true
-  // Only root can ask the kernel on a user's behalf. Others merely plan what root would do, as with --dry-run.
+  // Only root can test access as another user. A process that is not root is only previewing what root would do, as
+  // with --dry-run, so comparing the group is enough.
   if (process.geteuid?.() !== 0) return stats.gid === user.gid
   const key = `${user.uid} ${stats.mode} ${path}`
   const answer = groupWritable.get(key) ?? tryAs(user, 'W_OK', path) !== undefined
@@ -118,9 +123,10 @@ function isWritableFor(user: Owner, { path, stats }: Entry): boolean {
 interface Options {
   /** What the operator can do instead. */
   readonly remedy: string
-  /** A user to whose rights root limits itself there. Its directories, and those that it shares, are its own concern. */
+  /** The uid of a user whose rights root is limited to in this directory. That user gains nothing by redirecting root,
+   *  so directories that they own, and those that others can write to, are accepted. */
   readonly limitedTo?: number
-  /** Whether the caller reserves a missing directory in one such as /tmp. */
+  /** Whether the caller will create the directory itself if it is missing from a sticky directory such as /tmp. */
   readonly isReserved?: boolean
 }
 
@@ -128,14 +134,15 @@ interface Options {
  *  @throws HomeError */
 export function requireRootsPath(directory: string, { remedy, limitedTo = 0, isReserved }: Options): void {
   const weakness = weaknessForRoot(directory, limitedTo)
-  // A single missing name is `newEntry`, so the directory itself is sticky.
+  // If only `newEntry` is missing, the directory itself is the sticky one, and there is nothing to reserve. More names
+  // mean that the directory does not exist yet.
   if (weakness === undefined || (isReserved && (weakness.missing?.length ?? 0) > 1)) return
   throw new HomeError('wrong-config', `${directory}: ${reasonOf(weakness)} ${remedy}`)
 }
 
 function weaknessForRoot(directory: string, limitedTo = 0): Weakness | undefined {
   if (process.geteuid?.() !== 0) return undefined
-  // In a user namespace, the host's root has another number.
+  // The owner of `/` is trusted too, because in a user namespace the host's root has a uid other than 0.
   const trusted = [0, lstatSync('/').uid, limitedTo]
   const others: Users = {
     own: ({ path, stats }) => !trusted.includes(stats.uid) && isReachable(path),
@@ -144,7 +151,7 @@ function weaknessForRoot(directory: string, limitedTo = 0): Weakness | undefined
   return weaknessOf(`${directory}/${newEntry}`, others)
 }
 
-/** False below a directory that only root can enter. */
+/** Whether users other than root can reach a path. They cannot if it is below a directory that only root can enter. */
 function isReachable(path: string): boolean {
   return parentsOf(path)
     .map((each) => lstatSync(each))
@@ -158,8 +165,9 @@ function reasonOf({ cause, path, stats }: Weakness): string {
   return `other users can write to ${path}; ${advice}, or`
 }
 
-/** For a file that root replaces atomically. If it is missing from a directory such as /tmp, this creates it empty, so that no
- *  other user can take its name. Readers then treat it as missing (`isReservedFile`). @throws HomeError */
+/** Like `requireRootsPath`, for a file that root replaces atomically. If the file is missing from a directory such as
+ *  /tmp, this creates it empty, so that no other user can create it first. Readers treat the empty file as missing
+ *  (`isReservedFile`). @throws HomeError */
 export function requireRootsFile(path: string, option: string): void {
   const remedy = `let ${option} name a file in a directory of root's, or run this as another user`
   const { path: directory = '', missing: [name = '', next] = [] } = weaknessForRoot(path) ?? {}

@@ -32,7 +32,8 @@ function readRunningSettings(home: string): RunningSettings | undefined {
   return isJson(text) ? JSON.parse(text) : undefined
 }
 
-/** Whether the running node has started with a config.yaml that is gone. It still applies that file's lists. */
+/** Whether the running node started with a config.yaml that has since disappeared. The node still applies that file's
+ *  allowlist and denylist. */
 export function isConfigFileLost(home: string): boolean {
   return !isThere(homePaths(home).config) && readRunningSettings(home)?.hasConfigFile === true
 }
@@ -49,7 +50,8 @@ export function unappliedOptions(
   const next = reloadSettings(home, { environment, flags: running.layers.flags })
   const textOf = ({ config, layers }: Pick<Settings, 'config' | 'layers'>, key: OptionKey) =>
     JSON.stringify((reloaded.includes(key) ? layers.environment : config)[key])
-  // A node that has accounts does all that `requireAccounts` asks, and turns it on in guards.yaml by itself.
+  // A change of `requireAccounts` needs no restart if the node already has accounts: it satisfies the option, and
+  // records it in guards.yaml by itself.
   const isApplied = (key: OptionKey) =>
     key === 'requireAccounts' && isThere(accountsPathOf(home, running.config))
   return optionKeys.filter((key) => !isApplied(key) && textOf(running, key) !== textOf(next, key))

@@ -1,5 +1,6 @@
 // Opens a stopped node's signing record, for operators who move or repair a validator. The database is opened first,
-// because its lock keeps the node from running, and it stores the lowest number that the record may have.
+// for two reasons: its lock keeps the node from starting, and its signing number shows whether the record is an
+// outdated copy.
 import { publicKeyOf } from '../../core/crypto/native/index.ts'
 import {
   checkAgainstDatabase,
@@ -32,8 +33,9 @@ export interface OpenedRecord {
 }
 
 /** Runs `action` on the signing record in a validator's home.
- *  @param options.replacesDamaged `action` writes a new record in recovery, so a damaged one is treated as missing. A
- *  home with only keys is assumed to be a validator's, since only the chain knows who joined after genesis.
+ *  @param options.replacesDamaged set if `action` writes a new record and starts a recovery. A damaged record then
+ *  counts as missing, and an unknown key is accepted, because its validator may have joined in blocks that this home
+ *  lacks.
  *  @throws HomeError if the node is not a validator; StorageError `home-locked` while it is running. */
 export async function withSigningRecord<T>(
   home: string,
@@ -70,7 +72,7 @@ export async function withSigningRecord<T>(
   }
 }
 
-/** Opens a record that signs nothing. The caller holds its lock. @throws StorageError */
+/** Opens the signing record without the ability to sign. The caller must hold its lock. @throws StorageError */
 export function openRecord(
   home: string,
   {
@@ -98,8 +100,8 @@ export function openRecord(
   })
 }
 
-/** Starts the signing recovery of a home that may be a copy. The keys of an unfinished rotation may have signed elsewhere
- *  too, so they recover once they are in place. */
+/** Starts the signing recovery of a home that may be a copy of another. The new keys of an unfinished rotation may
+ *  have signed in that other home too, so they are marked for a recovery of their own. */
 export function startRecovery(
   home: string,
   { record, databaseNumber }: Pick<OpenedRecord, 'record' | 'databaseNumber'>,

@@ -36,8 +36,9 @@ export function isThere(path: string): boolean {
   }
 }
 
-/** Commands read a home's files and their own arguments through this function, which applies owner-reads.ts. It adds the
- *  path to errors, because the OS error for a directory omits it. */
+/** Reads a file within the limits that apply to root (storage/owner-reads.ts). Commands must use this for a home's
+ *  files and for files named on the command line. It adds the path to errors, because the OS error for a directory
+ *  omits it. */
 export function readFile(path: string): Buffer {
   try {
     const held = heldContents.get(path)
@@ -50,7 +51,8 @@ export function readFile(path: string): Buffer {
 
 const heldContents = new Map<string, Buffer | Error>()
 
-/** Reads a file now for every later `readFile`, because the process is about to lose the right to. */
+/** Reads a file now, and caches the result for every later `readFile`. Call it before dropping root, after which the
+ *  file may be unreadable. */
 export function holdFile(path: string): void {
   try {
     heldContents.set(path, readFile(path))
@@ -59,7 +61,8 @@ export function holdFile(path: string): void {
   }
 }
 
-/** By path and inode. A pipe, as from `<(command)`, gives its bytes only once, and a command may read a file twice. */
+/** The contents of pipes, by inode and path. A pipe, as from `<(command)`, can be read only once, but a command may
+ *  read the same file twice. */
 const pipeContents = new Map<string, Buffer>()
 
 function readOrRecall(path: string): Buffer {

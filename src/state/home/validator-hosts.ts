@@ -8,7 +8,8 @@ import { plainValue } from './text.ts'
 
 const defaultPort = 9080
 
-/** An address needs a peer id, so the name must be that of a validator of genesis, or of a trusted checkpoint.
+/** The multiaddr of a validator, including its peer id. The name is looked up among the validators of the genesis file
+ *  or a trusted checkpoint.
  *  @param given NAME=HOST or NAME=HOST:PORT. @throws HomeError 'wrong-config' */
 export function validatorAddressOf(given: string, { validators }: Pick<Genesis, 'validators'>): string {
   const wrong = (reason: string) => new HomeError('wrong-config', `--hosts ${given}: ${reason}`)

@@ -1,5 +1,5 @@
-// Peer access control: which peers this node may connect to, and which are exempt from its resource limits (protocol
-// §4, C1 to C3, C7, C9, C10, C13 and C14).
+// Peer access control: which peers this node may connect to, which may exchange messages with it, and which are exempt
+// from its resource limits (protocol §4, C1 to C3, C7, C9, C10, C13 and C14). README.md defines the terms.
 import {
   admitsEntry,
   type Owner,
@@ -18,7 +18,7 @@ type Sets = Pick<NetworkSets, 'newest' | 'members' | 'validatorPeers' | 'isRecen
 type Confirming = Pick<Confirmation, 'confirms' | 'confirmsSet' | 'isInDoubt'>
 
 export class PeerAccess {
-  /** The peers that answered at the addresses that search.ts has tried. */
+  /** The peer that answered at each address that the search for new validators has dialled (search.ts). */
   readonly found = new Map<string, PeerId>()
   /** The peer at each bootstrap or persistent address, as far as the dialler knows it. */
   readonly hosts = new Map<string, PeerId>()
@@ -32,14 +32,17 @@ export class PeerAccess {
   #allowlist: readonly string[] = []
   #denylist: readonly string[] = []
   #recorded: RecordedKeys = {}
-  /** Of the allowlist's entries. An owner also applies to the peer's entries in the other lists. */
+  /** The owner of each allowlist entry that names one, as in `PEER@OWNER`. That owner also applies if the same peer is
+   *  in `persistentPeers` or `privatePeerIds`. */
   #owners: ReadonlyMap<PeerId, Owner> = new Map()
   readonly #listed = new Set<PeerId>()
   readonly #named = new Set<PeerId>()
-  /** Listed peers that get messages only while the newest set is confirmed. */
+  /** Peers that are listed only because of a validator: their owner, or a change request. On a closed node they get
+   *  messages only while the newest validator set is confirmed, because that validator may have left. */
   readonly #dependent = new Set<PeerId>()
   /** Final height that each connected peer last reported. */
   readonly #heights = new Map<PeerId, Height>()
+  /** Whether this node is permissioned because a peer that supplies its blocks is (protocol C14). */
   #isInherited: boolean
 
   /** @param confirmation undefined if every connected peer may read and write. */
@@ -61,16 +64,20 @@ export class PeerAccess {
     return isPermissioned || this.#isInherited || (file !== undefined && restrictsReading(file))
   }
 
-  /** Makes a follower no more open than the peers from which it has its blocks. Returns whether that has changed it.
-   *  @param claims those of the connected peers. */
+  /** Makes a follower permissioned if a validator, or one of its bootstrap or persistent peers, says that it is
+   *  permissioned. Otherwise outsiders could read the private chain through this follower (protocol C14).
+   *  @param claims the guards that each connected peer announces.
+   *  @returns whether the inherited state has changed. */
   inherit(claims: ReadonlyMap<PeerId, Guards>): boolean {
     const { self, inheritance } = this.#policy
     const { newest } = this.#sets.validatorPeers
-    // A validator may need unlisted peers to reach a quorum, so no peer's word closes it.
+    // A validator never becomes permissioned because of a peer's claim, since it may need unlisted peers to reach a
+    // quorum.
     if (inheritance === undefined || (!this.#isInherited && newest.has(self as PeerId))) return false
     const says = (isPermissioned: boolean) => (peer: PeerId) =>
       claims.get(peer)?.isPermissioned === isPermissioned
-    // Anybody can have the blocks from an open validator. An open follower proves nothing: it may have them from this node.
+    // If a validator is not permissioned, anyone can read the chain from it, so there is nothing to protect. A follower
+    // that is not permissioned shows no such thing, because it may get its blocks from this node.
     const isPublic = newest.values().some(says(false))
     const isInherited =
       !isPublic && (this.#isInherited || [...this.hosts.values(), ...newest].some(says(true)))
@@ -85,7 +92,8 @@ export class PeerAccess {
     return { isPermissioned: this.isPermissioned, hasAccounts: accounts?.file !== undefined, isClosed }
   }
 
-  /** Peers that a list or a signed request admits. Both sets are updated in place. */
+  /** The peers that the operator's lists admit, and the incoming validators of change requests that this node's
+   *  validator has signed. This set and `named` are updated in place, so callers may keep them. */
   get listed(): ReadonlySet<PeerId> {
     return this.#listed
   }
@@ -107,7 +115,8 @@ export class PeerAccess {
     }
   }
 
-  /** Call when the lists, the accounts or `stamp` have changed. Returns the peers that have lost their place. */
+  /** Recomputes who is admitted. Call when the lists, the accounts or `stamp` have changed.
+   *  @returns the peers to disconnect: those that are newly denied, or have lost their list entry or account. */
   update(allowlist = this.#allowlist, denylist = this.#denylist, recorded = this.#recorded): PeerId[] {
     const [wasNamed, wasDenied] = [[...this.#named], this.denials.keys]
     this.#allowlist = allowlist
@@ -130,9 +139,10 @@ export class PeerAccess {
     return [...affected].filter((peer) => !this.isKnown(peer))
   }
 
-  /** Lists a peer of the operator's lists, unless something keeps it out. */
+  /** Adds a peer from the operator's lists to `listed`, unless the peer is barred or its owner is no longer admitted. */
   #list(peer: PeerId): void {
-    // A validator's key is its own owner, until it leaves or is replaced.
+    // On a closed node every entry needs an owner. An entry that names a current validator counts as owned by that
+    // validator, so it lapses when the validator leaves or replaces its key.
     const isOwnOwner = this.#policy.isClosed && this.#sets.validatorPeers.newest.has(peer)
     const owner = this.ownerOf(peer) ?? (isOwnOwner ? peer : undefined)
     if (this.#isBarred(peer) || !(this.#mayConnect(owner) || this.#relaysLastVotes(peer))) return
@@ -146,19 +156,22 @@ export class PeerAccess {
     return new Set(open?.keys()).difference(denied)
   }
 
-  /** An outgoing validator may reach this node only through its sentry, and the chain may need its votes up to its last block. */
+  /** Whether the peer is a persistent peer, such as a sentry, of a validator that still votes in the next two heights.
+   *  If that validator is leaving, the peer must stay connected, because it may relay votes that the chain needs. */
   #relaysLastVotes(peer: PeerId): boolean {
     const key = this.#sets.succession.operators.get(this.ownerOf(peer) as PeerId)?.validator.peerId
     if (key === undefined || this.isDenied(key)) return false
     return this.#persistent.includes(peer) && this.#sets.validatorPeers.next.has(key)
   }
 
-  /** Whether the peer is denied, or a restore has brought its entry back. */
+  /** Whether the peer is denied, or its entry comes from a restored backup and the operator has not confirmed it yet. */
   #isBarred(peer: PeerId): boolean {
     return this.isDenied(peer) || this.#policy.accounts?.held.has(peer) === true
   }
 
-  /** Changes whenever the chain, an announcement or the time has changed whom the lists admit. */
+  /** A value that changes whenever the lists may admit other peers than before: after a validator set change, an
+   *  announced denial, or the expiry of a confirmation or change request. Callers compare it to know when to call
+   *  `update`. */
   get stamp(): string {
     const { succession, validatorPeers } = this.#sets
     const versions = [succession.version, validatorPeers.next.size, this.denials.revision]
@@ -176,7 +189,8 @@ export class PeerAccess {
   }
 
   #stateInNewestSet(owner: Owner | undefined): OwnerState {
-    // On a closed node, an entry without an owner could outlast the removal of the company that uses it.
+    // A closed node refuses an entry without an owner, which would keep its access after the company that uses it has
+    // been removed from the network. Other nodes treat it as their own operator's.
     if (owner === undefined) return this.#policy.isClosed ? 'unknown' : 'self'
     if (owner === 'self') return 'self'
     const operator = this.#sets.succession.operators.get(owner)
@@ -184,7 +198,8 @@ export class PeerAccess {
     return this.isDenied(operator.validator.peerId) ? 'denied' : 'validator'
   }
 
-  /** Whether this closed node looks for validators that it does not know yet. */
+  /** Whether this closed node's validator set may be outdated, so that it searches for the current validators
+   *  (search.ts). */
   get isSearching(): boolean {
     return this.#confirmation?.isInDoubt === true
   }
@@ -193,8 +208,8 @@ export class PeerAccess {
     return this.denials.keys.has(peer)
   }
 
-  /** Whether this node may be connected to the peer. A delegation does not count, because it arrives over a
-   *  connection. */
+  /** Whether this node may be connected to the peer. A standby cannot get in with its delegation alone, because a
+   *  delegation is only sent once the connection is open. */
   allows(peer: PeerId): boolean {
     if (this.isDenied(peer)) return false
     if (!this.isPermissioned || this.hasAccount(peer) || this.#isCurrent(peer)) return true
@@ -210,24 +225,29 @@ export class PeerAccess {
     return this.#wallClock() >= end || this.isDenied(peer) ? undefined : end
   }
 
-  /** Whether this node gives the peer no batch or final block, and takes no batch from it. */
+  /** Whether this node exchanges no messages with the peer: it sends the peer no batches or final blocks, and accepts
+   *  no batches from it. */
   withholdsFrom(peer: PeerId): boolean {
-    // A removed validator's own peers stay connected, because its sentries may still have to relay its last votes.
+    // Once this node's validator has been removed, its operator's other nodes get no more messages (protocol C13). They
+    // stay connected, because sentries may still have to relay the validator's last votes.
     if (this.#policy.accounts?.isOutgoing && this.#isOwn(peer)) return true
     if (!this.isUnconfirmed(peer)) return false
     const owner = this.#policy.accounts?.peers.get(peer)?.owner
     return !this.hasAccount(peer) || !admitsEntry(this.stateOfOwner(owner))
   }
 
-  /** Whether only this node's operator answers for the peer. Where entries need no owner, one without any is the operator's, except
-   *  a persistent peer: that may be a sentry, through which a removed validator hands over its messages. */
+  /** Whether the peer belongs to this node's operator, not to a validator. An entry without an owner counts as the
+   *  operator's, unless it is a persistent peer: that may be the sentry through which a removed validator passes on
+   *  its pending messages. */
   #isOwn(peer: PeerId): boolean {
     if (!this.#named.has(peer) || this.#sets.members.has(peer)) return false
     const owner = this.ownerOf(peer) ?? this.#policy.accounts?.peers.get(peer)?.owner
     return owner === undefined ? !this.#persistent.includes(peer) : owner === 'self'
   }
 
-  /** Whether the peer lacks a validator's rights to messages, even if a set that this node knows names it. */
+  /** Whether the peer must not be given messages on the grounds of being a validator or listed. That holds for a
+   *  denied peer and, on a closed node, for a peer whose status rests on a validator set that may be outdated
+   *  (protocol C7). */
   isUnconfirmed(peer: PeerId): boolean {
     if (this.isDenied(peer)) return true
     if (this.#confirmation === undefined) return false
@@ -235,8 +255,8 @@ export class PeerAccess {
     return !this.#confirmation.confirms(peer)
   }
 
-  /** Whether the peer is neither trusted nor in a former validator's grace period. The registry keeps a validator's node key
-   *  after it has left, so being there proves nothing. */
+  /** Whether the peer is neither trusted nor in a former validator's grace period. The validator registry is not
+   *  consulted, because it keeps the keys of validators that left long ago. */
   isOutsider(peer: PeerId): boolean {
     return !this.isTrusted(peer) && this.graceEndOf(peer) === undefined
   }
@@ -251,7 +271,8 @@ export class PeerAccess {
     return account !== undefined && !this.#isBarred(peer) && this.#mayConnect(account.owner)
   }
 
-  /** Whether the peer is exempt from `maxPeers`, and has request slots of its own. */
+  /** Whether the peer is trusted or has an account. Such a peer is exempt from `maxPeers`, and its requests do not
+   *  compete with those of anonymous peers for slots. */
   isKnown(peer: PeerId): boolean {
     return this.isTrusted(peer) || this.hasAccount(peer)
   }
@@ -270,17 +291,19 @@ export class PeerAccess {
     this.#heights.delete(peer)
   }
 
-  /** A node that is not closed trusts the newest set that it knows. */
+  /** Whether the newest known validator set is known to be in force. Only a closed node checks that; others assume it. */
   get #isSetConfirmed(): boolean {
     return this.#confirmation?.confirmsSet ?? true
   }
 
-  /** Also before the owner is confirmed, because its node may be the only path to the quorum that confirms it. */
+  /** Whether a peer with this owner may connect. The owner need not be confirmed yet, because the peer may be this
+   *  node's only path to the validators whose reports would confirm it. */
   #mayConnect(owner: Owner | undefined): boolean {
     return admitsEntry(this.#stateInNewestSet(owner))
   }
 
-  /** Such a peer is unconfirmed, so it gets no messages. It can prove that it has become a validator. */
+  /** Whether the search has found this peer at a known address, with a key that is not in the validator registry. The
+   *  peer may connect to prove that it has become a validator. Until then it is unconfirmed, and gets no messages. */
   #mayBeSuccessor(peer: PeerId): boolean {
     if (![...this.found.values()].includes(peer) || !this.isSearching) return false
     return !this.#sets.newest.set.validators.some(({ peerId }) => peerId === peer)
@@ -290,8 +313,8 @@ export class PeerAccess {
     return this.listed.has(peer) || this.#sets.validatorPeers.newest.has(peer)
   }
 
-  /** Whether this node is replaying old blocks that a current peer also has, so that it does not need to connect to the
-   *  validators of those blocks. */
+  /** Whether this node is replaying old blocks that a connected current validator or listed peer can supply. It then
+   *  has no need to admit the former validators who made those blocks. */
   #isSuperseded(): boolean {
     const { provenFrom } = this.#sets.validatorPeers
     if (provenFrom === undefined) return false

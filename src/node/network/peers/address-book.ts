@@ -46,12 +46,14 @@ interface Entry {
   readonly peer?: PeerId
   isBootstrap: boolean
   readonly addresses: KnownAddresses
-  /** Rounds in which no address responded or the peer refused this node, since the last stable connection. */
+  /** Failed rounds since the last stable connection. A round fails if none of the peer's addresses responds, or if the
+   *  peer refuses this node. */
   failures: number
   /** Consecutive connections that the peer accepted and closed early, because it is full or permissioned. */
   refusals: number
   notBefore: number
-  /** End of the cooldown after a deliberate disconnect. The later disconnect event does not shorten it. */
+  /** End of the cooldown after this node has deliberately disconnected the peer. It is separate from `notBefore`,
+   *  which the disconnect event resets. */
   restsUntil: number
   isDialling: boolean
 }
@@ -71,7 +73,8 @@ export class AddressBook {
     this.#entryOf(peer ?? address, { peer, isBootstrap: true })?.addresses.learn([address], 'configured')
   }
 
-  /** Removes a bootstrap address. A peer that has no other is from now on treated like any discovered peer. */
+  /** Removes a bootstrap address. If it was the peer's last one, the peer is treated like any discovered peer from now
+   *  on. */
   removeBootstrap(peer: PeerId, address: string): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return
@@ -185,7 +188,8 @@ export class AddressBook {
     if (entry !== undefined) entry.restsUntil = this.#options.now() + durationMs
   }
 
-  /** Peers for other nodes and for the next start. Reliable addresses and validators come first. */
+  /** All peers with all their addresses, to be saved for the next start. Validators come first, and each peer's most
+   *  reliable addresses come first. */
   known(): KnownPeer[] {
     return this.#listed((addresses) => addresses.all())
   }
@@ -226,8 +230,8 @@ export class AddressBook {
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
   }
 
-  /** Exponential backoff from 0.3 s to 10 s, with 25 % jitter. It ends at half of that for a validator or a configured
-   *  peer that cannot be reached, because the chain may be waiting for this link. */
+  /** Exponential backoff from 0.3 s to 10 s, with 25 % jitter. For an unreachable validator, listed peer or bootstrap
+   *  peer the maximum is 5 s, because the chain may be waiting for this connection. */
   #waitMs(entry: Entry): number {
     const { failures, refusals, peer } = entry
     const { redialMinMs, redialMaxMs, random } = this.#options
@@ -276,8 +280,10 @@ export class AddressBook {
     return isBootstrap || (peer !== undefined && (isValidator(peer) || access.listed.has(peer)))
   }
 
-  /** Evicts an untrusted peer: one known only second-hand, or the one with the most failures.
-   *  @param isForPex the new peer is also known only second-hand, so better known peers are kept. */
+  /** Evicts an untrusted peer: preferably one known only from peer exchange, and then the one with the most failures.
+   *  @param isForPex whether the new peer is known only from peer exchange. It then evicts no peer with a reliable
+   *  address.
+   *  @returns whether a peer was evicted. */
   #makeRoom(isForPex: boolean): boolean {
     let worst: Entry | undefined
     for (const entry of this.#entries.values()) {

@@ -7,7 +7,7 @@ import { type PeerAddress, parseAddress } from '../../../state/home/peer-address
 
 interface Configured {
   readonly address: string
-  /** Configured, or learned when a peer responded at the address. */
+  /** The peer id: from the configured address, or learned when a peer responded there. */
   peer: PeerId | undefined
   failingSince: number | undefined
   readonly loggedReasons: Set<string>
@@ -65,7 +65,9 @@ export class BootstrapLog {
     for (const known of this.#at(dialled)) known.peer = peer
   }
 
-  /** Call when a dial failed. @param startedAt when it started; an unresponsive host outlasts the grace period. */
+  /** Call when a dial failed.
+   *  @param failure.startedAt when the dial started. The grace period counts from then, so a dial that times out is
+   *  logged at once. */
   failed(dialled: PeerAddress, failure: { readonly reason: string; readonly startedAt: number }): void {
     const now = this.#options.now()
     for (const known of this.#at(dialled)) {

@@ -1,4 +1,5 @@
-// Reports libp2p's connections to the record of where peers were seen, and to the search for duplicated peer ids.
+// Forwards libp2p's connection events to `onSeen`, which records when and where each peer was last seen, and to
+// duplicates.ts, which detects two processes with one peer id.
 import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../../core/types/index.ts'
 import { processIn } from '../patches/user-agent.ts'
@@ -33,7 +34,7 @@ export function watchConnections(
   })
 }
 
-/** A dual-stack listener reports IPv4 addresses in IPv6 form. */
+/** The remote host, without the `::ffff:` prefix that a dual-stack listener adds to IPv4 addresses. */
 export function plainHostOf(connection: Connection): string {
   return remoteHostOf(connection).replace(/^::ffff:(?=[\d.]+$)/, '')
 }

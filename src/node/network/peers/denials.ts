@@ -1,4 +1,6 @@
-// The keys that a node denies: those that its operator has named, and those that f + 1 voting power denies (protocol C11 and C12).
+// Computes which peers this node refuses (protocol C11 and C12): those on its operator's denylist, and the validators
+// that other validators with f + 1 voting power announce as denied. At least one of those announcers is honest. Denying
+// a "company" denies every key that a validator has had or gets by rotation.
 import { companySuffix } from '../../../state/accounts/index.ts'
 import {
   adoptedAmong,
@@ -15,20 +17,23 @@ import type { AnnouncedDenial, NetworkSets, PeerPolicy } from '../ports.ts'
 type Sets = Pick<NetworkSets, 'newest' | 'members' | 'validatorPeers' | 'succession'>
 
 export class Denials {
-  /** Increases whenever a validator announces other denials than before. */
+  /** Increases whenever the denials that validators announce change. */
   revision = 0
   keys: ReadonlySet<PeerId> = new Set()
   /** The companies that this node's operator denies. */
   companies: readonly DeniedCompany[] = []
-  /** The names of those, and of the companies that f + 1 voting power denies. Their new keys are not admitted. */
+  /** The names of the companies that this node's operator or f + 1 voting power denies. An incoming validator with
+   *  such a name is not admitted. */
   names: readonly string[] = []
-  /** The validators that f + 1 voting power denies, but this node does not, because the others would lack a quorum. */
+  /** The validators that f + 1 voting power denies, but that this node still admits, because the remaining validators
+   *  would not be a quorum. */
   missed: readonly PeerId[] = []
-  /** Only what this node's operator has denied, so that no denial echoes. The denylist bounds its length. */
+  /** The denials that this node announces to its peers. They include only its own operator's: if adopted denials were
+   *  announced too, nodes would keep them alive for each other after the operators had lifted them. */
   announcement: readonly AnnouncedDenial[] = []
   readonly #policy: Pick<PeerPolicy, 'self' | 'announcements'>
   readonly #sets: Sets
-  /** What each validator's node last said it denies. It outlasts the connection, and a restart. */
+  /** The latest announcement of each validator's node, by peer id. It is kept after a disconnect, and across restarts. */
   readonly #announced: Map<string, readonly AnnouncedDenial[]>
   #recorded: RecordedKeys = {}
 
@@ -38,7 +43,9 @@ export class Denials {
     this.#announced = new Map(Object.entries(policy.announcements?.saved ?? {}))
   }
 
-  /** Derives every field. @param isPermissioned false if announcements are pointless, because a denied peer can return under a new id. */
+  /** Recomputes the public fields from the denylist and the announcements.
+   *  @param isPermissioned if false, denials are neither announced nor adopted, because a denied peer could return
+   *  under a new id. */
   update(denylist: readonly string[], recorded: RecordedKeys, isPermissioned: boolean): void {
     const { succession, newest, validatorPeers } = this.#sets
     const { validators } = newest.set
@@ -49,7 +56,8 @@ export class Denials {
     const own = new Set([...keys, ...applied.flatMap((change) => this.#recordedIn(change))])
 
     const others = isPermissioned ? this.#deniedByOthers(own) : { keys: [], expelled: [] }
-    // The chain may need an outgoing validator's votes, until a link proves that its last block is final.
+    // An announced denial of an outgoing validator takes effect only once its last block is known to be final, because
+    // the chain may need its votes until then.
     const mayVote = (key: PeerId) => validatorPeers.provenFrom === undefined && validatorPeers.next.has(key)
     const announced = others.keys.filter(
       ({ peerId, power }) => !own.has(peerId) && (power > 0 || !mayVote(peerId)),
@@ -65,10 +73,12 @@ export class Denials {
     this.announcement = [...indexesOf(own), ...expelled.map((index) => `${index}${companySuffix}` as const)]
   }
 
-  /** The beneficiaries of an open request that are denied, or would be if it took effect. */
+  /** Of the validators that an open change request would add or give more power, those that are denied now or would be
+   *  once it took effect. */
   deniedIn(request: PowerChange): PeerId[] {
     const recorded = this.#recordedIn(request)
-    // A validator that is admitted already may get more power, whatever its name, and whoever has listed its key.
+    // These further denials keep out only new keys. A current validator that is not denied may still get more power,
+    // even if it has the name of a denied company.
     const isDeniedLater = (name: string, key: PeerId) =>
       (this.names.includes(name) || recorded.includes(key)) && !this.#sets.validatorPeers.newest.has(key)
     return request.beneficiaries.flatMap(({ name, peerId }) =>
@@ -92,8 +102,10 @@ export class Denials {
     return recordedKeysIn(change, this.#recorded, this.#sets.succession.operators)
   }
 
-  /** The other validators, present or former, that f + 1 voting power denies, and those of them whose company it denies. This
-   *  node's operator may have missed the denial, or lost it in a restore. @param own the keys whose announcements do not count. */
+  /** The current or former validators, other than this node, that f + 1 voting power denies: `keys` has all of them,
+   *  and `expelled` those denied as a company. This node adopts these denials because its own operator may have missed
+   *  one, or lost it in a restore.
+   *  @param own the keys that this node's operator denies. Announcements from those validators are ignored. */
   #deniedByOthers(own: ReadonlySet<PeerId>): Record<'keys' | 'expelled', Validator[]> {
     const { newest, members, succession } = this.#sets
     const { validators } = newest.set

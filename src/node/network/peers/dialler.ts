@@ -56,7 +56,8 @@ const resolveAloneEveryMs = 5_000
 const resolvedMax = 256
 /** A peer is reported after this many consecutive refusals. Fewer may just be restarts of the peer. */
 const refusalsReported = 3
-/** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
+/** After this long without any peer, a permissioned node reports the bootstrap peers that its own access rules keep it
+ *  from dialling. */
 const aloneReportedMs = 3_000
 /** Connect timeout, which starts once the host's name is resolved. A dial to an absent host uses all of it. */
 const connectTimeoutMs = 4_000
@@ -103,7 +104,8 @@ export class Dialler {
       ...options,
       addresses: () => [...this.#configured.values(), ...ofValidators()],
     })
-    // Every dial that waits for DNS listens to it.
+    // Every dial that waits for DNS adds a listener to this signal, so Node's warning about many listeners is turned
+    // off.
     setMaxListeners(0, this.#stopping.signal)
   }
 
@@ -124,7 +126,8 @@ export class Dialler {
     await this.#saving
   }
 
-  /** Adds a peer's addresses, filtered by the scope of the connection that they arrived on. */
+  /** Adds a peer's addresses to the book, except those with a narrower scope than the connection that they arrived on.
+   *  For example, a loopback address from a remote peer is ignored. */
   learn(
     peer: PeerId,
     advertised: { addresses: readonly string[]; scope: Scope; origin: AddressOrigin },
@@ -150,7 +153,7 @@ export class Dialler {
     this.#refusals.delete(peer)
   }
 
-  /** Call when a dialled peer closed the connection early. @param wasGreeted whether it had sent its status. */
+  /** Call when a dialled peer closed the connection early. @param wasGreeted whether the peer had sent its status. */
   refused(peer: PeerId, wasGreeted: boolean): void {
     const { book, bootstrapLog, counters, self } = this.#options
     counters.add('dials_refused')
@@ -371,7 +374,7 @@ export class Dialler {
     try {
       return await handler.loadPeers()
     } catch (error) {
-      // Bootstrap peers know these peers too.
+      // Losing the saved peers is harmless, because the node rediscovers them through its bootstrap peers.
       handler.log.warn({ error: messageOf(error) }, 'known peers could not be read')
       return []
     }
@@ -393,7 +396,7 @@ class DialTime {
   #timer = this.#endAfter(connectTimeoutMs)
   readonly #now: () => number
   handshakeAt = Number.NEGATIVE_INFINITY
-  /** An own property, because libp2p copies its options. */
+  /** A field rather than a getter, because libp2p copies the options object, which would drop a getter of the class. */
   readonly signal = this.#controller.signal
 
   constructor(now: () => number) {

@@ -1,13 +1,14 @@
-// Detects two processes that use one peer id, such as a node and its stolen backup (protocol C8). Addresses prove
-// nothing, and the connections of a crashed process linger. So two connections must name different processes, and both
-// must answer after that is known.
+// Detects two processes that use one peer id, such as a node and a copy started from its stolen backup (protocol C8).
+// Two addresses do not show that, and neither do two connections, because those of a crashed process stay open for a
+// while. So the connections must announce different process names, and then both must answer pings.
 import type { PeerId } from '../../../core/types/index.ts'
 
 /** An open connection whose peer has identified itself. */
 export interface IdentifiedLink {
   readonly process: string | undefined
   readonly host: string
-  /** Resolves with false if the connection closes first. It may share the answer to a pending ping. */
+  /** Pings the peer, and resolves with whether it answered before the connection closed. If a ping is already pending,
+   *  this waits for that one instead of sending another. */
   ping(): Promise<boolean>
 }
 
@@ -17,7 +18,8 @@ interface Finding {
   atMs: number
 }
 
-/** The two processes displace each other's connections, and a brief visit must reach the monitoring too. */
+/** How long a finding is still reported after both processes were last connected. They may keep displacing each
+ *  other's connections, and monitoring must also notice a duplicate that connected only briefly. */
 const rememberedMs = 10 * 60_000
 
 export class Duplicates {
@@ -27,7 +29,7 @@ export class Duplicates {
   readonly #links = new Map<PeerId, Map<string, IdentifiedLink>>()
   readonly #findings = new Map<PeerId, Finding>()
 
-  /** @param isWatched false for outsiders, who could otherwise raise an alarm at will.
+  /** @param isWatched which peers to check. Outsiders are not checked, because they could raise the alarm at will.
    *  @param now a monotonic clock, in milliseconds. */
   constructor(isWatched: (peer: PeerId) => boolean, now: () => number) {
     this.#isWatched = isWatched
@@ -61,7 +63,7 @@ export class Duplicates {
   }
 
   async #probe(peer: PeerId, links: readonly IdentifiedLink[]): Promise<void> {
-    // The first answer may have been under way when its process died.
+    // Each connection is pinged twice, because the first answer may have been sent just before its process died.
     const answers = await Promise.all(links.map(async (link) => (await link.ping()) && link.ping()))
     if (answers.every(Boolean)) this.#findings.set(peer, { links, atMs: this.#now() })
   }

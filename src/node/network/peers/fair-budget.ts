@@ -17,11 +17,12 @@ interface BudgetLimits {
   readonly burst: number
   /** Maximum credit per party. */
   readonly creditMax: number
-  /** Debt at which per-party credits are suspended, so that the credits of new parties cannot raise total usage. */
+  /** When the shared balance is this far below zero, credits can no longer be spent. Otherwise a stream of new
+   *  parties, each with its own credit, could raise total usage without limit. */
   readonly debtMax: number
   /** Interval at which queued jobs are checked. */
   readonly tickMs: number
-  /** Decides whether work may start, if the balance is kept elsewhere. */
+  /** Replaces the check of this budget's own balance, for a caller that keeps the balance itself. */
   readonly allows?: (cost: number) => boolean
 }
 
@@ -33,12 +34,12 @@ interface Job {
 interface Account {
   readonly jobs: Job[]
   credit: number
-  /** Units used, on the scale of `#servedUpTo`. */
+  /** The party's usage, in the virtual time of `#servedUpTo`. The waiting party with the lowest usage goes first. */
   used: number
 }
 
-/** Beyond this, the oldest idle account is evicted. A party that is charged after `forget` gets a new account, which
- *  would otherwise never be removed. */
+/** Maximum number of accounts; beyond it, the oldest idle one is evicted. The limit is needed because charging a party
+ *  after `forget` creates an account that nothing else removes. */
 const accountsMax = 2_000
 
 export class FairBudget<Party> {
@@ -61,7 +62,8 @@ export class FairBudget<Party> {
     this.#refilledMs = clock.now()
   }
 
-  /** Charges for work that may start now. Returns false, charging nothing, if it must `wait`. */
+  /** Charges for work and returns true if it may start now. Otherwise it charges nothing and returns false, and the
+   *  caller should `wait`. */
   take(party: Party, cost: number): boolean {
     this.#refill()
     const account = this.#accountOf(party)
@@ -90,7 +92,8 @@ export class FairBudget<Party> {
     this.#balance -= cost
   }
 
-  /** Charges for work that could not be refused and belongs to no party. Never suspends per-party credits. */
+  /** Charges the shared balance for work that could not be refused and belongs to no party. This takes the debt to at
+   *  most half of `debtMax`, so it never suspends the parties' credits. */
   chargeAll(cost: number): void {
     this.#refill()
     const floor = -this.#limits.debtMax / 2

@@ -12,7 +12,7 @@ interface GateOptions extends BudgetClock {
   readonly access: Pick<PeerAccess, 'allows' | 'isTrusted'>
   /** Called when a peer that is not allowed has dialled this node. */
   readonly onRefused: (peer: PeerId, host: string) => void
-  /** Called when a peer has answered a dial, before it is judged. Returns false to close the connection. */
+  /** Called when a peer has answered a dial, before the ban and access checks. Returns false to close the connection. */
   readonly onDialled?: (peer: PeerId, address: string) => boolean
   /** Maximum connections to untrusted peers, including visitors. */
   readonly maxConnections: number
@@ -21,8 +21,8 @@ interface GateOptions extends BudgetClock {
   readonly onConnection: (peer: PeerId, connection: MultiaddrConnection) => void
 }
 
-/** A peer may need several connections: both sides may have dialled, and dead connections linger undetected. More than
- *  this would take slots from other peers. */
+/** Maximum connections per peer. A peer may need several, because both sides may have dialled, and dead connections
+ *  linger undetected. More would take slots from other peers. */
 const connectionsOfPeerMax = 4
 
 export function createConnectionGater(options: GateOptions): ConnectionGater {
@@ -39,7 +39,7 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
   const onUpgraded = (id: { toString(): string }, connection: MultiaddrConnection) => {
     const peer = peerOf(id)
     handshakeEnds.get(connection)?.()
-    // The operator may have denied it during the handshake.
+    // Access is checked again, because the operator may have denied the peer during the handshake.
     if (!access.allows(peer)) return true
     for (const known of trustedHosts.keys()) if (!isTrusted(known)) trustedHosts.delete(known)
     if (isTrusted(peer)) trustedHosts.set(peer, originOf(connection))
@@ -55,7 +55,7 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
         if (connection.status !== 'open') return deny(true)
         const host = originOf(connection)
         const queue = [...trustedHosts.values()].includes(host) ? queues.validators : queues.others
-        // Otherwise the library would buffer megabytes for a queued connection.
+        // Pause the socket while its handshake is queued. Otherwise libp2p would buffer megabytes of its input.
         setReading(connection, false)
         const start = () => {
           setReading(connection, true)
@@ -83,7 +83,8 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
   }
 }
 
-/** The key for fair queueing of handshakes. An IPv6 host can use every address in its /64. */
+/** The key for fair queueing of handshakes: the IPv4 address, or the /64 prefix of an IPv6 address, because one host
+ *  can use every address in its /64. */
 function originOf(connection: MultiaddrConnection): string {
   const host = hostOf(connection)
   return host.includes(':') ? connection.remoteAddr.bytes.subarray(1, 9).join() : host

@@ -10,13 +10,13 @@ export const pendingHandshakesMax = 128
 interface Handshake {
   /** Called when it is this handshake's turn. */
   readonly start: () => void
-  /** Called when it is evicted from a full queue. */
+  /** Called when this handshake is evicted from a full queue. */
   readonly abort: () => void
 }
 
 export class HandshakeQueue {
   readonly #budget: FairBudget<string>
-  /** By host, the oldest first. No set is empty. */
+  /** The queued and running handshakes of each host, oldest first. A host without any has no entry. */
   readonly #pending = new Map<string, Set<Handshake>>()
   #count = 0
 

@@ -1,10 +1,11 @@
 // Ranks a peer's advertised addresses by how likely they are to be reachable from here.
 import { parseAddress, scopeOf, scopes } from '../../../state/home/peer-address.ts'
 
-/** Sorts advertised addresses: those on the host that the peer connected from, then public, private (possibly its
- *  containers') and loopback ones. If the peer does not advertise the host that it connected from, that host is added
- *  with the advertised port: behind NAT with port forwarding, only other nodes see the peer's public address.
- *  @param cameFrom the address that it connected from; undefined if this node dialled. */
+/** Sorts a peer's advertised addresses: first those on the host that the peer connected from, then public ones, then
+ *  private ones (which may belong to its containers), then loopback ones. If the peer does not advertise the host that
+ *  it connected from, that host is added with the advertised port, because a peer behind NAT with port forwarding does
+ *  not know its own public address.
+ *  @param cameFrom the address that the peer connected from; undefined if this node dialled. */
 export function likeliestFirst(named: readonly string[], cameFrom?: string): string[] {
   const addresses = [...new Set(named.flatMap((text) => parseAddress(text)?.address ?? []))]
   const seenHost = cameFrom === undefined ? undefined : hostOf(cameFrom)

@@ -28,7 +28,8 @@ export const pointsMax = 9.5
 const pointsHalfLifeMs = 60_000
 /** Frames over the rate limit are dropped. Only a sustained flood of 2,000 disconnects a peer. */
 const overRatePoints = pointsMax / 2_000
-/** Burst size in seconds of the rate, because a stalled process sends its backlog all at once. */
+/** A peer may send this many seconds' worth of its rate limit in one burst, because a stalled process sends its
+ *  backlog all at once. */
 const burstSeconds = 4
 /** Per-message overhead, charged as bytes: decoding, hashing and lookups take 1 to 2 µs. At 64 MiB/s this limits a peer
  *  to a quarter of a core instead of more than a whole one. */
@@ -76,8 +77,8 @@ export class PeerScores {
     return false
   }
 
-  /** Like `allowFrame`, for a batch's messages before it is decoded. Tiny messages cost far more than their size
-   *  suggests. */
+  /** Like `allowFrame`, for the number of messages in a batch, before the batch is decoded. Messages are charged
+   *  separately, because tiny ones cost far more CPU time than their size suggests. */
   allowMessages(peer: PeerId, count: number): boolean {
     const record = this.#recordOf(peer)
     if (record.batches.bytes.take(count * messageCostBytes, this.#options.now())) return true

@@ -52,21 +52,22 @@ export interface PeersOptions extends DiallerOptions {
 interface Session {
   readonly peer: PeerId
   readonly since: number
-  /** This node dialled it. */
+  /** Whether this node dialled the peer. */
   readonly isOutbound: boolean
   /** This node is ending the connection. */
   isDropped?: true
-  /** It has rejected this chain's status protocol. */
+  /** The peer does not support this chain's status protocol, so it probably belongs to another network. */
   isForeign?: true
-  /** What its user agent says. */
+  /** This field and the next two are what the peer announces in its libp2p user agent. */
   guards?: Guards
   version?: string | null
   attests?: boolean | undefined
   offersVoteConnection?: boolean
-  /** When it may be asked for its user agent again. */
+  /** When the peer may be asked for its user agent again. */
   identifyAt: number
-  /** When it first fetched this node's peer list. */
+  /** When the peer first fetched this node's peer list. */
   servedAt?: number
+  /** Whether the peer has sent a status with this chain's genesis hash. */
   isGreeted: boolean
   isAsking: boolean
   statusAt: number
@@ -79,7 +80,7 @@ interface Session {
 
 const tickMs = 100
 const healthEveryTicks = 10
-/** Retry interval and maximum attempts for a peer's first status request, after which it is disconnected. */
+/** Retry interval and maximum attempts for a peer's first status request. A peer that answers none is disconnected. */
 const greetRetryMs = 500
 const greetFailuresMax = 6
 /** A peer that sends its status unprompted is polled only after this many intervals of silence. */
@@ -94,9 +95,10 @@ const downloadProtocol = /\/(blocks|ids|sets)\/1$/
 const foreignPeerBanMs = 60_000
 /** Lets a peer on another chain read the response that explains the disconnect. */
 const disconnectDelayMs = 200
-/** A visitor has this long to read the peer list. */
+/** How long a visitor stays connected after requesting the peer list, so that it can read the response. */
 const servedLingerMs = 1_000
-/** A connection that has lasted this long was not a visit. */
+/** A connection that has lasted this long is stable: a full peer would have disconnected this node as a visitor by
+ *  then. */
 const lastingMs = 2 * visitMaxMs
 const identifyAgainMs = 5_000
 const fullLogEveryMs = 10 * 60_000
@@ -157,7 +159,7 @@ export class Peers {
     return [...this.#sessions.keys()].filter((peer) => !this.#options.isValidator(peer))
   }
 
-  /** The guards that the connected peers of this chain claim. */
+  /** The guards, such as being permissioned, that each connected peer of this chain announces. */
   get guards(): ReadonlyMap<PeerId, Guards> {
     const claims = new Map<PeerId, Guards>()
     for (const { peer, isGreeted, guards } of this.#sessions.values())
@@ -254,7 +256,7 @@ export class Peers {
     const peer = event.detail.toString() as PeerId
     // libp2p would otherwise retain every throwaway identity. The address book has everything worth keeping.
     void node.peerStore.delete(event.detail).catch(() => {
-      // The store is in memory and closes with the node.
+      // The error is ignored: the store is in memory, so it fails only when the node is stopping.
     })
     const session = this.#sessions.get(peer)
     this.#sessions.delete(peer)
@@ -268,7 +270,8 @@ export class Peers {
     else this.#dialler.lost(peer)
   }
 
-  /** The dialling side finishes its handshake first, so a refusal looks like a connection that closes early. */
+  /** Whether the peer has probably refused this node. The dialling side finishes its handshake first, so a refusal
+   *  looks like a connection that opens and soon closes. */
   #wasRefused({ isOutbound, isDropped, isGreeted, since }: Session): boolean {
     const { self, isValidator, now } = this.#options
     if (!isOutbound || isDropped) return false
@@ -332,8 +335,9 @@ export class Peers {
     this.#identifyAgain()
   }
 
-  /** libp2p identifies a peer once. That may fail, a running node may gain accounts and become permissioned by them, and
-   *  a validator may deny another at any time. */
+  /** Asks validators for their user agents again, because libp2p does so only once per connection. That request may
+   *  have failed, and the agent can change: a running node may get accounts and so become permissioned, or announce a
+   *  new denial. */
   #identifyAgain(): void {
     const { node, access, isValidator, handler, now } = this.#options
     for (const session of this.#sessions.values()) {
@@ -441,7 +445,8 @@ export class Peers {
     if (networkErrorCode(error) === undefined) throw error
     handler.log.debug({ peer, error: messageOf(error) }, 'peer did not report its status')
     session.statusFailures += 1
-    // A stream also breaks when the peer is busy or the link fails, which says nothing about its chain.
+    // Only an unsupported protocol suggests another chain. Other errors may just mean a busy peer or a broken
+    // connection.
     if (error instanceof Error && error.cause instanceof UnsupportedProtocolError) session.isForeign = true
     if (isGreeted || session.statusFailures < greetFailuresMax) return
     counters.add('disconnected_no_greeting')
@@ -464,7 +469,7 @@ export class Peers {
     // Over its connection limit, libp2p closes connections to untagged peers first.
     const tags = { 'diseq-validator': { value: 100 } }
     void node.peerStore.merge(toLibp2pId(session.peer), { tags }).catch(() => {
-      // The store is in memory and closes with the node, so there is nothing to do.
+      // The error is ignored: the store is in memory, so it fails only when the node is stopping.
     })
   }
 

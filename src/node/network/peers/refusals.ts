@@ -18,7 +18,7 @@ export class Refusals {
     this.#log = log
   }
 
-  /** The newest first, each peer once. */
+  /** The most recently refused peers, newest first, each listed once. */
   get latest(): readonly RefusedPeer[] {
     return this.#latest
   }

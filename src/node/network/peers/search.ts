@@ -1,5 +1,6 @@
-// Finds today's validators for a closed node that knows only outdated ones (protocol C2). Keys change more often than
-// hosts, so it dials the addresses that it has without expecting a peer id, and learns the later sets from whoever answers.
+// Finds the current validators for a closed node whose validator set is outdated (protocol C2). Validators change their
+// keys more often than their hosts. So the node dials the addresses that it knows without expecting a particular peer
+// id, and learns the later sets from whoever answers.
 import type { PeerId } from '../../../core/types/index.ts'
 import type { PeerAccess } from './access.ts'
 import type { PeerAddress } from '../../../state/home/peer-address.ts'
@@ -38,7 +39,8 @@ export class Search {
       this.#dialledAt.delete(address)
       access.found.delete(address)
     }
-    // Not if only the expected peer is connected: it may be a thief elsewhere, whose victim has new keys.
+    // Skip an address only if the peer that answered there is connected. A connection with the expected peer id is not
+    // enough: it may come from a thief of the old key, while the real validator is at this address with a new key.
     for (const [address, peer] of access.found) if (connected.has(peer)) candidates.delete(address)
     const dueAt = (address: string) => (this.#dialledAt.get(address) ?? -retryMs) + retryMs
     const [next] = [...candidates].filter((each) => dueAt(each) <= now()).sort((a, b) => dueAt(a) - dueAt(b))

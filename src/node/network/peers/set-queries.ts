@@ -1,5 +1,6 @@
-// Asks validators that are ahead whether they know a later set (protocol C7), so that a closed node passes on its
-// clients' messages during a long block sync. The replica follows the links themselves (node/replica/peers/set-links.ts).
+// Asks validators whether they know a later validator set than this node (protocol C7). Their answers confirm the set
+// during a long block sync, when this node has no recent block, so that a closed node can still forward its clients'
+// messages. If an answer has later sets, the replica fetches and verifies them (node/replica/peers/set-links.ts).
 import type { Ask, SetsReply } from '../../../core/codec/index.ts'
 import type { Height, PeerId } from '../../../core/types/index.ts'
 import { RequestFailed } from '../../../util/errors.ts'
@@ -15,7 +16,8 @@ interface SetQueriesOptions {
   readonly now: () => number
 }
 
-/** A peer can send its status at any rate. */
+/** Minimum pause between queries to one peer. Each status may trigger a query, and a peer can send its status at any
+ *  rate. */
 const pauseMs = 1_000
 
 export class SetQueries {
@@ -27,7 +29,8 @@ export class SetQueries {
     this.#options = options
   }
 
-  /** Call with every status, after the replica has had the chance to ask. */
+  /** Call with every status, after the replica has handled it. If the replica has sent the same query, none is sent
+   *  here. */
   onStatus(peer: PeerId): void {
     const { confirmation, now } = this.#options
     for (const [each, time] of this.#notBefore) if (time <= now()) this.#notBefore.delete(each)
@@ -38,7 +41,8 @@ export class SetQueries {
     })
   }
 
-  /** Takes note of the reply to a request for the links above a height, and returns it. */
+  /** Waits for a peer's reply to a request for the set changes above height `after`, and returns it. A reply without
+   *  any counts as the peer's report that there is no later set. */
   async observe(peer: PeerId, after: Height, asked: Promise<SetsReply>): Promise<SetsReply> {
     const { confirmation, now } = this.#options
     this.#notBefore.set(peer, Number.POSITIVE_INFINITY)
@@ -51,7 +55,7 @@ export class SetQueries {
     }
   }
 
-  /** No link up to this height leads to a set that this node does not know. */
+  /** The height up to which this node knows every change of the validator set. */
   get #knownUpTo(): Height {
     const { sets, handler } = this.#options
     return Math.max(sets.newestFrom - 1, handler.heightWindow().final + 1)

@@ -33,9 +33,10 @@ const dependentPercent = 90
 const burstSeconds = 1
 const debtMaxSeconds = 60
 const creditMaxMs = 20
-/** One packet can complete a message with thousands of frames. Those still unprocessed after this time are dropped. */
+/** Time limit for processing one chunk. A single packet can complete a gossip message with thousands of frames, and
+ *  those still unprocessed after this time are dropped. */
 const pieceMaxMs = 100
-/** Maximum lag of `cpuMs`. */
+/** How far `cpuMs` may lag behind, because the operating system updates it only at each scheduler tick. */
 const cpuTickMs = 4
 
 export class TimeBudget {
@@ -79,7 +80,8 @@ export class TimeBudget {
   startPiece(peer: PeerId): () => number {
     const { now, cpuMs } = this.#options
     const [startMs, startCpuMs] = [now(), cpuMs()]
-    // Elapsed time is precise, but on a busy machine it includes time spent running other processes.
+    // Elapsed time is precise, but on a busy machine it includes time spent running other processes. So it is capped by
+    // the CPU time, which is coarser.
     const piece = { peer, tookMs: () => Math.min(now() - startMs, cpuMs() - startCpuMs + cpuTickMs) }
     this.#piece = piece
     return () => {

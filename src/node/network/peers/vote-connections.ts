@@ -1,9 +1,9 @@
-// A second TCP connection between two validators, for their direct streams alone (protocol §4). Streams of one
-// connection share its byte order and its congestion window, so a vote would wait for every batch, block or gossip
-// message ahead of it: several round trips between regions.
+// A second TCP connection between two validators, used only for their direct streams, which carry votes (protocol §4).
+// The streams of one connection share a single ordered byte stream and congestion window. There, a vote would wait
+// behind every batch, block or gossip message (head-of-line blocking), for several round trips between regions.
 //
-// Every other stream uses a peer's oldest connection. A vote connection ends when it becomes the oldest, so it carries
-// nothing else, and never keeps a lost peer from being redialled.
+// All other streams use a peer's oldest connection. So a vote connection is closed when it becomes the oldest: it must
+// not carry other traffic, or make the peer look connected when the main connection needs a redial.
 import type { Connection, Stream } from '@libp2p/interface'
 import type { PeerId } from '../../../core/types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -26,17 +26,19 @@ export interface VoteConnectionsOptions {
 }
 
 const timeoutMs = 15_000
-/** Each handshake costs both sides a few milliseconds, and the first connections to other peers matter more. */
+/** Maximum concurrent dials. Each handshake costs both sides a few milliseconds of CPU time, and the main connections
+ *  to other peers matter more. */
 const dialsMax = 4
-/** The pause doubles with every dial, because a peer may close a connection that seemed to succeed. */
+/** The pause between dials doubles even after a successful one, because the peer may close that connection at once. */
 const redialMinMs = 1_000
 const redialMaxMs = 60_000
 
 export class VoteConnections {
-  /** An empty stream of this protocol declares its connection a vote connection. */
+  /** The dialling side marks a connection as a vote connection by opening an empty stream of this protocol on it. */
   readonly protocol: string
   readonly #options: VoteConnectionsOptions
-  /** Only connected peers have entries. */
+  /** Each peer's vote connection. This map and `#dials` have entries only for connected peers, which bounds their
+   *  size. */
   readonly #connections = new Map<PeerId, Connection>()
   readonly #dials = new Map<PeerId, { readonly count: number; readonly notBefore: number }>()
   readonly #dialling = new Set<PeerId>()
@@ -73,7 +75,9 @@ export class VoteConnections {
     void this.#dial(peer, dialled)
   }
 
-  /** The side that dialled before dials again, since the other may be unreachable. If both did, the lower id does. */
+  /** The outbound connection whose address this node should dial, or undefined if the peer should dial instead. The
+   *  side that opened the main connection dials, because it may not be reachable itself. If both opened one, the lower
+   *  peer id dials. */
   #dialledTo(peer: PeerId): Connection | undefined {
     const connections = this.#connectionsOf(peer)
     if (peer < this.#options.self && connections.some(({ direction }) => direction === 'inbound'))
@@ -98,7 +102,8 @@ export class VoteConnections {
     }
   }
 
-  /** The newest connection wins: the peer may have lost the previous one without this node noticing. */
+  /** Makes this the peer's vote connection, and closes any previous one: the peer may have lost that without this node
+   *  noticing. */
   async #adopt(declaration: Stream, connection: Connection): Promise<void> {
     const peer = connection.remotePeer.toString() as PeerId
     this.#end(peer)

@@ -33,7 +33,7 @@ export async function requireWholeDatabase(home: string): Promise<void> {
       'contradiction',
       `${damagedDatabase}: the database is being rebuilt; back it up afterwards`,
     )
-  // Unlike `exists`, this fails if root was led to a database that the home's owner may not read.
+  // Every LevelDB database has a file named CURRENT.
   if (!isThere(join(database, 'CURRENT')))
     throw new HomeError(
       'missing',
@@ -47,7 +47,8 @@ export async function requireWholeDatabase(home: string): Promise<void> {
     )
 }
 
-/** Writes the database and its list of files into a draft. @throws StorageError if the copy is damaged. */
+/** Copies the database into the draft of a backup, and writes the list of its files. Only files that have changed
+ *  since the earlier backup are verified. @throws StorageError if the copy is damaged. */
 export async function copyVerified(
   { home, directory, onProgress }: Options,
   draft: string,
@@ -72,7 +73,7 @@ export async function copyVerified(
   }
   await pipeline(lines(), createWriteStream(join(draft, listName), { mode: 0o600, flush: true }))
   await verifyCopy({ directory: to, source: from, changed, onProgress })
-  // The node may have repaired a table during the copy.
+  // Check again, because the node may have discarded a damaged part of a table during the copy.
   await requireWholeDatabase(home)
   return totals
 }

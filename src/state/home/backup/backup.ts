@@ -1,4 +1,4 @@
-// `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
+// `diseq backup`: copies what is needed to restore a node, whether or not it is running. It writes nothing to the home.
 import { mkdirSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { contentOfList, rulesOf } from '../../../core/codec/index.ts'
@@ -47,7 +47,8 @@ interface BackupOptions {
   readonly directory: string
   readonly settings: Settings
   readonly hasKeys: boolean
-  /** By default, only a backup with the keys of a validator that is a quorum alone has it. */
+  /** Whether to include the database. By default it is included only in a backup with keys, and only if the validator
+   *  is a quorum by itself, because then no other node may have its latest blocks. */
   readonly hasDatabase: boolean | undefined
   readonly onProgress: (progress: CopyProgress) => void
   readonly onWarning: (text: string) => void
@@ -57,7 +58,8 @@ interface BackupOptions {
 export async function backUp(options: BackupOptions): Promise<Contents> {
   const { home, directory, settings, hasKeys } = options
   requireOutsideStores(directory, home)
-  // An operator repeats the revocations since this time after a restore, so it precedes every read.
+  // Take the time before reading any file. After a restore, the operator redoes every revocation made since this time,
+  // so a later timestamp could hide one.
   const time = Date.now()
   const genesis = readGenesisFile(homePaths(home).genesis)
   const origin = {
@@ -67,7 +69,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   refuseHalfRestored(home)
   await finishExchange(directory)
   requireReplaceable(directory, home, origin)
-  // A home that has lost a part must not replace the backup that still has it.
+  // Fail if a key or the accounts file is missing or damaged, so that the backup that still has it is not replaced.
   if (hasKeys) {
     requireIntactKeys(home)
     accountsOfHome(home, settings)
@@ -81,13 +83,13 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
     await requireNoLostForks(draft, options)
     requireNoLostLists(draft, options, genesis)
     const secrets = hasKeys && (await addPrivateFiles(options, draft, set.validators))
-    // Before the database, so that it names no block that the copy lacks.
+    // Read the block ages before copying the database, so that they mention no block that the copy lacks.
     const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
     const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
     requireNoLostBlocks(directory, database)
     if (!hasDatabase)
       await addCheckpoint(homePaths(home).database, draft, genesis).catch((error: unknown) => {
-        // The keys matter most when the disk is failing.
+        // A damaged database must not fail the backup: a failing disk is exactly when the keys need saving.
         if (!(error instanceof StorageError)) throw error
         options.onWarning(`The backup has no current checkpoint: ${error.message}.`)
       })
@@ -109,7 +111,8 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   })
 }
 
-/** A node does not start with damaged forks, and lost attester lists cannot be signed again.
+/** Refuses to back up a damaged forks.json or attesters.json, which would replace a good copy. A node does not start
+ *  with the former, and the signed lists in the latter cannot be signed again.
  *  @throws HomeError or StorageError */
 async function requireIntactRecords(home: string, genesis: Genesis): Promise<void> {
   const { forks, attesters } = homePaths(home)
@@ -122,7 +125,8 @@ async function requireIntactRecords(home: string, genesis: Genesis): Promise<voi
     )
 }
 
-/** A node never discards an attester list, but begins an empty file if it has lost its own. @throws HomeError */
+/** Refuses a draft that lacks an attester list that the earlier backup has. A node never discards one, so it must have
+ *  lost its file and started an empty one. @throws HomeError */
 function requireNoLostLists(draft: string, { home, directory }: BackupOptions, genesis: Genesis): void {
   const listsIn = (each: string) =>
     quietly(() =>
@@ -136,8 +140,9 @@ function requireNoLostLists(draft: string, { home, directory }: BackupOptions, g
   )
 }
 
-/** Call before the long copy of the database, so that the files are still those that were checked.
- *  @returns the manifest's part of them. */
+/** Copies the keys, settings and accounts into the draft. Call it before the database copy, which takes long, so that
+ *  these files are still the ones that were checked.
+ *  @returns the fields to add to the manifest. */
 async function addPrivateFiles(
   options: BackupOptions,
   draft: string,
@@ -154,7 +159,8 @@ async function addPrivateFiles(
   return isThere(denials) ? { denials: readFile(denials).toString() } : {}
 }
 
-/** The newest set that the home knows: its database's, or if that is missing or damaged, its checkpoint's or the first. */
+/** The newest validator set that the home knows. It comes from the database or, if that is missing or damaged, from
+ *  the checkpoint or the genesis file. */
 async function validatorsOf(home: string, genesis: Genesis): Promise<Pick<Genesis, 'validators' | 'limits'>> {
   const paths = homePaths(home)
   const read = exists(join(paths.database, 'CURRENT')) ? readStoredSets(paths.database) : undefined
@@ -164,8 +170,8 @@ async function validatorsOf(home: string, genesis: Genesis): Promise<Pick<Genesi
   return sets?.stored.at(-1)?.set ?? checkpointIn(paths)?.set ?? genesis
 }
 
-/** Whether the home's validator can finalize blocks that no other node has. A standby's peer id is not in the set, so any
- *  node with a remote signer may be that validator's. */
+/** Whether the home's validator is a quorum by itself, and so can finalize blocks that no other node has. A node with
+ *  a remote signer is assumed to act for any such validator, because a standby's peer id is not in the set. */
 function isQuorumAlone({ home, settings }: BackupOptions, set: Parameters<typeof rulesOf>[0]): boolean {
   if (!exists(join(homePaths(home).database, 'CURRENT'))) return false
   const { quorum } = rulesOf(set).thresholds
@@ -174,7 +180,8 @@ function isQuorumAlone({ home, settings }: BackupOptions, set: Parameters<typeof
   return set.validators.some((each) => each.power >= quorum && isOwn(each))
 }
 
-/** A node that has lost its database begins an empty one. */
+/** Refuses to replace a backup with one that has fewer blocks. That would happen after a node has lost its database
+ *  and started an empty one. */
 function requireNoLostBlocks(directory: string, next: Contents['database']): void {
   const { height = 0 } = contentsIn(directory)?.database ?? {}
   if (height <= (next?.height ?? 0)) return
@@ -200,8 +207,9 @@ async function addDatabase(
   return { height: await addCheckpoint(join(draft, 'database'), draft, genesis), ...totals }
 }
 
-/** Writes a checkpoint of a database's last block, unless the node is still syncing up to its own, which then stays.
- *  @returns that block's height. */
+/** Writes a checkpoint of the database's last block into the draft. If the home's own checkpoint is higher, because
+ *  the node is still syncing up to it, that one is kept.
+ *  @returns the height of the last block. */
 async function addCheckpoint(database: string, draft: string, genesis: Genesis): Promise<number> {
   const last = exists(join(database, 'CURRENT')) ? await readLastBlock(database, genesis) : undefined
   if (last === undefined) return 0

@@ -1,8 +1,9 @@
 // The layout of a backup. It has a home's files under their usual names, and two more:
 //
-// backup.json     what the backup is, with the hash of each file outside the database. Written last
-// database.files  a line for each file of the database: its name, size, modification time and inode. The files have their
-//                 own checksums, which the backup has verified unless the last two fields are missing
+// - `backup.json` is the manifest. It describes the backup, has the hash of each file outside the database, and is
+//   written last.
+// - `database.files` lists each database file with its size, modification time and inode. These files have their own
+//   checksums. A line with all four fields means that the backup has verified them.
 import { createHash } from 'node:crypto'
 import { createReadStream, lstatSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -19,11 +20,12 @@ export const contentsName = 'backup.json'
 export const listName = 'database.files'
 const contentsBytesMax = 16 * 1024 * 1024
 
-/** The voting key is last, so a home that has it has all keys. The waiting keys of a rotation are left out: they may sign
- *  after the backup, and finishing the rotation again would give them an empty signing record. */
+/** The key files, in the order in which they are restored. The voting key is last, so a home that has it has all keys.
+ *  The new keys of an unfinished rotation are not backed up. They may sign after the backup, and finishing the
+ *  rotation again after a restore would give them an empty signing record, with which they could double-sign. */
 export const keyNames = ['keys/vrf.seed', 'keys/node.seed', 'keys/voting.seed']
 export const settingNames = ['guards.yaml', 'config.yaml']
-/** The same at every node. */
+/** Files that describe the chain, and so are the same at every node. */
 export const chainNames = ['forks.json', 'attesters.json', 'genesis.json']
 /** Every file that a backup may have outside its database, except for the retired keys. */
 export const fileNames = [
@@ -51,13 +53,16 @@ export interface Contents {
   /** Absent in a backup without keys. */
   readonly source?: { readonly home: string; readonly owner: Owner }
   readonly database?: { readonly height: number; readonly fileCount: number; readonly sizeBytes: number }
-  /** The home's `block-ages`, if it has one. As a file, it would make 0.7.0 refuse the backup. */
+  /** The home's `block-ages`, if it has one. It is stored here because release 0.7.0 refuses a backup with an unknown
+   *  file. */
   readonly blockAges?: readonly number[]
-  /** The text of the home's `denials.json`. As a file, it would make 0.8.0 refuse the backup. */
+  /** The text of the home's `denials.json`. It is stored here because release 0.8.0 refuses a backup with an unknown
+   *  file. */
   readonly denials?: string
-  /** Whether its settings need no upgrade step. Release 0.9.0 and earlier do not say. */
+  /** Whether the backed-up settings need no upgrade step. Absent in backups by release 0.9.0 and earlier. */
   readonly isUpgraded?: boolean
-  /** Whether the node was permissioned because its host was. As a file, it would make 0.9.0 refuse the backup. */
+  /** Whether the node had inherited being permissioned from its peers (protocol C14). It is stored here because
+   *  release 0.9.0 refuses a backup with an unknown file. */
   readonly isHostPermissioned?: true
   /** SHA-256 by name. */
   readonly files: Readonly<Record<string, string>>
@@ -78,7 +83,8 @@ export function contentsIn(directory: string): Contents | undefined {
   return contents.type === backupType && checksum === checksumOf(contents) ? contents : undefined
 }
 
-/** A backup looks like a home, but a node must not run in it: it has old pending messages, and no signing record. */
+/** Whether the directory is a backup. A backup looks like a home, but a node must not run in it, because it has
+ *  outdated pending messages and no signing record. */
 export function isBackup(directory: string): boolean {
   try {
     const { size } = statSync(join(directory, contentsName))
@@ -98,7 +104,8 @@ function checksumOf(contents: Contents): string {
   return createHash('sha256').update(JSON.stringify(contents)).digest('hex')
 }
 
-/** The hashes of those of `fileNames` and the retired keys that are regular files in a directory. */
+/** The SHA-256 of each backup file in a directory (`fileNames` and the retired keys), by name. Anything that is
+ *  missing or not a regular file is skipped. */
 export async function hashFiles(directory: string): Promise<Record<string, string>> {
   const files: Record<string, string> = {}
   for (const name of [...fileNames, ...retiredKeyNames(directory)]) {
@@ -111,7 +118,7 @@ export async function hashFiles(directory: string): Promise<Record<string, strin
   return files
 }
 
-/** Verifies the files outside the database. @throws HomeError */
+/** Reads the manifest, and verifies the files outside the database against its hashes. @throws HomeError */
 export async function verifiedContents(directory: string): Promise<Contents> {
   const contents = contentsIn(directory)
   if (contents === undefined)

@@ -1,5 +1,5 @@
-// Replaces the backup in a directory. The new one is built in a subdirectory, so the old one stays whole until a few
-// renames exchange them. The directory itself may be a mount point, and is never renamed.
+// Replaces the backup in a directory. The new backup is built as a draft in a subdirectory, so the old one stays intact
+// until a few renames swap them. The directory itself is never renamed, because it may be a mount point.
 import { lstatSync, mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -10,12 +10,13 @@ import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { type Contents, contentsIn, contentsName, contentsText, fileNames } from './contents.ts'
 
-/** Exists while a backup runs, and after one was killed. */
+/** The work directory inside the destination. It exists while a backup runs, and remains if one was killed. */
 export const workName = '.unfinished'
 const entryOf = (name: string) => name.replace(/\/.*/, '')
 const entryNames = [...new Set(fileNames.map(entryOf)), 'database']
 
-/** Call before the directory is created. @throws HomeError */
+/** Refuses a destination inside the home's database or keys directory. Call it before creating the destination.
+ *  @throws HomeError */
 export function requireOutsideStores(directory: string, home: string): void {
   const { database, keys } = homePaths(home)
   for (const part of [database, join(home, 'database'), keys])
@@ -51,8 +52,9 @@ export function requireReplaceable(
   )
 }
 
-/** A failure leaves the earlier backup, and nothing of the new one: it may have filled a disk that the node needs.
- *  @param write fills a directory, which is empty except for the database of a run that was killed. */
+/** Builds a new backup and swaps it in. After a failure, the earlier backup remains and the draft is deleted, because
+ *  the draft may have filled a disk that the node needs.
+ *  @param write fills the draft directory, which is empty except for any database files left by a killed run. */
 export async function replaceBackup(
   directory: string,
   write: (draft: string) => Promise<Contents>,
@@ -74,11 +76,13 @@ export async function replaceBackup(
   }
 }
 
-/** Call before reading a backup. Completes the renames, if a crash has interrupted them. @throws HomeError */
+/** Completes the swap of the old and new backups, if a crash has interrupted it. Call before reading a backup.
+ *  @throws HomeError */
 export async function finishExchange(directory: string): Promise<void> {
   const { work, draft } = workPaths(directory)
   if (!isExchanging(directory)) return
-  // That user chooses where the lock and the renames lead, and whom the manifest names as the owner.
+  // Root must not finish another user's backup. That user could redirect the lock and the renames with symlinks, and
+  // could have written any owner into the manifest.
   const { uid } = lstatSync(work)
   if (process.geteuid?.() === 0 && uid !== 0)
     throw new HomeError(
@@ -96,7 +100,7 @@ export async function finishExchange(directory: string): Promise<void> {
   }
 }
 
-/** Whether the draft is complete, and is the only backup. */
+/** Whether a swap has begun and not finished: the old manifest is gone, and the new one is still in the draft. */
 function isExchanging(directory: string): boolean {
   return !exists(join(directory, contentsName)) && exists(join(workPaths(directory).draft, contentsName))
 }
@@ -109,11 +113,12 @@ async function cleanUp(directory: string, unlock: () => Promise<void>): Promise<
   const isCleared = attempt(() => {
     if (isExchanging(directory)) return
     for (const path of [old, draft, released]) removeTree(path)
-    // A network file system cannot remove the directory of an open file, and once it is closed another run may hold it.
+    // The lock is renamed now, and deleted after its release. A network file system cannot remove a directory with an
+    // open file, and deleting it later under its own name could delete a lock that another run has taken by then.
     renameSync(`${draft}.lock`, released)
   })
   await unlock()
-  // FUSE deletes such a file a moment after it is closed.
+  // Retry, because FUSE file systems remove the lock's file only a moment after it is closed.
   for (let tries = 0; isCleared && tries < 10 && !attempt(() => removeTree(released)); tries += 1)
     await pause(100)
   attempt(() => rmdirSync(work))
@@ -128,7 +133,7 @@ function attempt(action: () => void): boolean {
   }
 }
 
-/** Puts the complete draft in place. It can be repeated until its last rename. */
+/** Swaps the complete draft into place. If it is interrupted before its last rename, it can safely be run again. */
 async function exchange(directory: string, { files, database }: Contents): Promise<void> {
   const { draft, old } = workPaths(directory)
   const wanted = [...Object.keys(files).map(entryOf), ...(database ? ['database'] : [])]
@@ -149,7 +154,7 @@ function lock(directory: string): Promise<() => Promise<void>> {
   const { work, draft } = workPaths(directory)
   return lockRecord(draft).catch((error: unknown) => {
     if (errorCode(error) !== 'home-locked') {
-      // Even the lock may not fit.
+      // Creating the lock may have failed on a full disk, so remove what was created.
       attempt(() => removeTree(`${draft}.lock`))
       attempt(() => rmdirSync(work))
       throw error

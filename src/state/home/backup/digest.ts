@@ -24,7 +24,7 @@ export function digestOfBackup({ files, denials }: Contents): string {
   return digestOf({ ...files, [denialsName]: denials === undefined ? undefined : hashOf(denials) })
 }
 
-/** Never throws. An unreadable file differs from every backup's. */
+/** The digest of a home's current files. Never throws: an unreadable file gives a digest that matches no backup. */
 export async function digestOfHome(home: string, accountsFile: string): Promise<string> {
   const folders = await readdir(join(home, 'keys/retired')).catch(() => [])
   const retired = folders.map((folder) => `keys/retired/${folder}/keys/voting.seed`)

@@ -1,5 +1,6 @@
-// The record of a home's scheduled backups. `diseq service` writes it, and the node reports it: only the job knows
-// whether a backup has reached its repository, and only the node notices that the job no longer runs.
+// The record of a home's scheduled backups. The backup job of `diseq service` writes it, because only the job knows
+// whether a backup has reached its repository. The node reports it, because a job that no longer runs cannot raise an
+// alarm.
 import {
   closeSync,
   fchmodSync,
@@ -24,22 +25,25 @@ export interface LastBackup {
   readonly hasSucceeded: boolean
   /** Identifies the repository that this backup reached. Release 0.8.0 and earlier omit it. */
   readonly repositoryId?: string
-  /** Of the keys and settings in that backup (digest.ts). Release 0.9.0 and earlier omit it. */
+  /** The digest of the keys and settings in that backup (digest.ts). Release 0.9.0 and earlier omit it. */
   readonly digest?: string
   /** Why the latest attempt failed. */
   readonly failure?: string
-  /** Why the latest backup removed no old snapshots, if that is no failure. */
+  /** Why the latest backup did not remove old snapshots, in cases where that does not count as a failure. */
   readonly note?: string
-  /** The part of the repository's data that was last read and found intact. */
+  /** The number of the part of the repository's data that was last read back and found intact. The job checks one part
+   *  at a time. */
   readonly checkedPart?: number
-  /** Written before a job does anything, because one that is killed or hangs cannot report that. */
+  /** The job that is running. It is recorded first, because a job that is killed or hangs cannot report its own
+   *  failure. */
   readonly running?: Running
 }
 
 interface Running {
   readonly since: number
   readonly pid: number
-  /** In another one, such as a container's, the process id means nothing. Empty if unknown. */
+  /** The job's PID namespace; empty if unknown. A reader in another namespace, such as a container, cannot check
+   *  `pid`. */
   readonly pidNamespace: string
 }
 
@@ -49,7 +53,7 @@ export function lastBackupPath(home: string): string {
   return join(home, 'last-backup.json')
 }
 
-/** The backup unit creates this directory after any failure, even if this program could not be started. */
+/** The systemd unit of the backup job creates this directory after any failure, even if `diseq` could not be started. */
 function failureMarkerPath(home: string): string {
   return `${lastBackupPath(home)}.failed`
 }
@@ -120,7 +124,8 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
   }
 }
 
-/** Clears the unit's failure marker. Unlike `replaceFileSync`, it follows no symlink. @throws the system error. */
+/** Writes the record, and clears the systemd unit's failure marker. It does not use `replaceFileSync`, which would
+ *  follow a symlink. @throws the system error. */
 export function writeLastBackup(home: string, { failure, ...rest }: LastBackup): void {
   const path = lastBackupPath(home)
   const draft = `${path}.new`

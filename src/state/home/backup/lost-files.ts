@@ -1,5 +1,6 @@
-// Keeps a new backup from replacing the only copy of a key, the lists or a fork. It compares the draft with the earlier backup
-// and with the validator set, because the home may change meanwhile.
+// Keeps a new backup from replacing the only remaining copy of a key, config.yaml or a fork record. The checks compare
+// the new backup's draft with the earlier backup and the validator set. They use the draft rather than the home,
+// because the home may change while they run.
 import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type Fork, ForkFile } from '../../storage/index.ts'
@@ -54,14 +55,16 @@ export async function requireNoLostFiles(
   requireDrafted(nodeKey, 'key file not found')
   const peerId = isSaved(nodeKey) ? peerIdOfHome(directory) : undefined
   const hasNewNodeKey = peerId !== undefined && peerId !== peerIdOfHome(draft)
-  // A home that was set up anew has another node key. So has one after a rotation, which denies the old peer id.
+  // A different node key means that the home was either recreated, which must not overwrite the old keys' backup, or
+  // rotated. A rotation is recognized by the old peer id, which it puts on the denylist.
   if (hasNewNodeKey && !denylist.includes(peerId)) throw otherKeys(`those of ${peerId}`)
   if (!isDrafted(votingKey) && signer !== undefined && !isSocketIn(home, signer)) return
   requireDrafted(votingKey, 'key file not found', signerRemedy)
 
   const oldText = (name: string) => readTextFile(join(directory, name))
   const newText = (name: string) => readTextFile(join(draft, name))
-  // A signer's own home has no node key that could show a rotation, so any other file counts as one.
+  // A remote signer's home has no node key by which to recognize a rotation, so any change of its voting key file
+  // counts as one.
   const isSigners = !(nodeKey in listed) && !isDrafted(nodeKey)
   const hasNewVotingKey = !isSaved(votingKey) || oldText(votingKey) !== newText(votingKey)
   if (hasNewNodeKey || (isSigners && hasNewVotingKey)) return
@@ -73,7 +76,8 @@ export async function requireNoLostFiles(
   requireDrafted(vrfKey, 'key file not found')
 }
 
-/** An operator may delete a retired key, but nothing changes one. A damaged copy in the backup may be replaced.
+/** Refuses a retired key that differs from its copy in the earlier backup. Retired keys never change, so this one must
+ *  be damaged. If the backup's copy is unreadable, it may be replaced.
  *  @throws HomeError */
 function requireSameRetiredKey(
   name: string,
@@ -94,7 +98,9 @@ function requireSameRetiredKey(
   )
 }
 
-/** Notices a lost or replaced key even where no earlier backup has it. @throws HomeError */
+/** Checks the draft's keys against the validator set, which detects a lost or replaced key even without an earlier
+ *  backup.
+ *  @throws HomeError */
 export function requireValidatorKeys(
   draft: string,
   { home, settings }: Omit<Replacement, 'directory'>,
@@ -123,18 +129,20 @@ export function requireValidatorKeys(
     throw refusal(vrfKey)
 }
 
-/** Compares inodes, because either path may lead through a symlink. */
+/** Whether the signer's socket is in this home, so that the home holds the signer's keys too. Compares inodes, because
+ *  either path may lead through a symlink. */
 function isSocketIn(home: string, signer: SignerAddress): boolean {
   const own = statSync(home)
   const other = 'path' in signer ? quietly(() => statSync(dirname(signer.path))) : undefined
   return other?.dev === own.dev && other.ino === own.ino
 }
 
-/** A node never discards a fork or the operator's choice, and without them it could follow the other branch. @throws HomeError */
+/** Refuses a draft that lacks a fork, or the operator's resolution of one, that the earlier backup has. A node never
+ *  discards these records, and without them a restored node could follow the wrong branch. @throws HomeError */
 export async function requireNoLostForks(draft: string, { home, directory }: Replacement): Promise<void> {
   const forksIn = (each: string) => new ForkFile(homePaths(each).forks).load()
   const drafted = await forksIn(draft)
-  // A damaged copy is worth nothing.
+  // If the earlier backup's file is damaged, there is nothing to lose by replacing it.
   const saved = await forksIn(directory).catch(() => [])
   const isDrafted = ({ height, followed }: Fork) =>
     drafted.some((each) => each.height === height && (followed === undefined || each.followed !== undefined))

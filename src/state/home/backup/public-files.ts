@@ -25,11 +25,11 @@ const sharedOptions: readonly string[] = [
 
 export async function writePublicFiles(home: string, settings: Settings, directory: string): Promise<void> {
   const { config } = settings
-  // The same rule as for peer exchange.
+  // Share only the addresses that peer exchange would share.
   const isPublic = (peer: string) =>
     config.pex === 'on' && !config.privatePeerIds.some((id) => peer.endsWith(id))
   const own = ownPeer(home, config)
-  // A home that has its own settings finds this node only among the peers.
+  // This node goes into peers.json as well as `bootstrap`, because a home that already has a config.yaml keeps its own.
   const peers = [...own, ...(await peersIn(home))].filter(({ peerId }) => isPublic(peerId))
   await new PeerFile(homePaths(directory).peers).save(peers)
   const chosen = optionKeys
@@ -45,12 +45,13 @@ export async function writePublicFiles(home: string, settings: Settings, directo
   if (guards !== undefined) recordGuards(directory, { ...defaultConfig(), ...guards })
 }
 
-/** What keeps a copy as restricted as this node, although it gets no accounts. A home may keep its own config.yaml, so these go
- *  to guards.yaml. Undefined if anybody may read, or the chain id closes the copy. */
+/** The guards that keep a node restored from this backup as restricted as this one, although the backup has no
+ *  accounts. They go into guards.yaml, because the target home may keep its own config.yaml. Undefined if none are
+ *  needed: anyone may read from this node, or the chain id already marks the network as closed. */
 function guardsOfCopy(home: string, settings: Settings): Partial<NodeConfig> | undefined {
   if (closesAccounts(settings.config))
     return isClosedGenesis(homePaths(home).genesis) ? undefined : { closed: 'on' }
-  // A lost or invalid accounts file may have restricted reading.
+  // If the accounts file is lost or invalid, assume that it restricted reading.
   const isPublic = quietly(() => !restrictsReading(accountsOfHome(home, settings) ?? {}))
   return isPublic ? undefined : { permissioned: 'on', requireAccounts: 'on' }
 }
@@ -61,7 +62,7 @@ export async function peersIn(directory: string): Promise<KnownPeer[]> {
   return (await loading.catch((error: unknown) => (isDamage(error) ? [] : Promise.reject(error)))) ?? []
 }
 
-/** Empty unless the settings name an address that others can dial. */
+/** This node as a peer entry; empty unless its settings name an address that others can dial. */
 function ownPeer(home: string, { announce, p2p }: NodeConfig): KnownPeer[] {
   if (!exists(homePaths(home).nodeSeed)) return []
   const addresses = (announce.length > 0 ? announce : p2p)

@@ -1,12 +1,14 @@
-// Marks a home that was restored as a rehearsal, beside a running service. It has a live node's keys, so it must never sign.
-// Commands that only read it, such as `diseq check`, are what the rehearsal is for.
+// Marks a home that was restored only to test a backup (a rehearsal), while the original node keeps running. It has
+// that node's keys, so it must never start, or the validator would double-sign. Read-only commands such as
+// `diseq check` still work on it.
 import { replaceFileSync } from '../../storage/whole-file.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { isThere } from '../text.ts'
 import { unlessForbidden } from './unfinished-restore.ts'
 
-/** Durable when it returns. Call it before the home gets its keys. */
+/** Writes the marker, which is durable when this returns. Call it before the home gets its keys, so that a crash
+ *  cannot leave an unmarked home that could sign. */
 export function markRehearsal(home: string): void {
   replaceFileSync(homePaths(home).rehearsal, '')
 }

@@ -1,4 +1,4 @@
-// Builds a database from a backup's, which stays as it is.
+// Builds a home's database from the one in a backup, without modifying the backup.
 import {
   closeSync,
   createReadStream,
@@ -34,7 +34,7 @@ export interface Restoring {
   readonly home: string
   /** The accounts file that the node's service names in a variable, which overrides the home's settings. */
   readonly accountsFile?: string | undefined
-  /** The peers that the service's restored variables admit. */
+  /** The peers that are listed in the service's environment variables, if those are being restored too. */
   readonly listedPeers?: readonly string[]
   /** Whether root will write an accounts file in /etc/diseq, so that the home needs no copy. */
   readonly leavesSharedAccounts?: boolean
@@ -46,16 +46,18 @@ export interface Restoring {
 
 /** Checks that every file is there with its size, before hours of copying. @throws HomeError */
 export async function requireAllFiles(directory: string): Promise<void> {
-  // A backup from another operator must not lead to files elsewhere on this machine.
+  // Refuse symlinks: a backup from another operator could use them to make the restore read other files on this
+  // machine.
   for (const folder of databaseFolders)
     if (lstatSync(join(directory, 'database', folder), { throwIfNoEntry: false })?.isDirectory() === false)
       throw incomplete(directory, `database/${folder} is not a directory`)
   for await (const _ of listedFiles(directory));
 }
 
-/** Verifies as much as a node does at any start, and leaves the rest to the node's checksums and its scrub.
- *  @returns the database's signing number. @throws HomeError, StorageError or the system error.
- *  @param to an empty directory. */
+/** Copies or hard-links the backup's database, and runs the checks of a normal node start on it. Other damage is found
+ *  later, by the node's checksums and its background scrub.
+ *  @param to an empty directory.
+ *  @returns the database's signing number. @throws HomeError, StorageError or the system error. */
 export async function restoreDatabase(restoring: Restoring, to: string): Promise<number> {
   const { directory, contents, genesis, owner, onProgress } = restoring
   const { height = 0, fileCount: totalFiles = 0 } = contents.database ?? {}
@@ -68,7 +70,8 @@ export async function restoreDatabase(restoring: Restoring, to: string): Promise
       try {
         if (sharedName.test(name) && mayLink(stats, owner)) shareFile(descriptor, join(to, name), [path])
         else copyFile(descriptor, join(to, name))
-        // A copy is synced, but a linked file may be in memory only, because neither restic nor cp syncs what it writes.
+        // `copyFile` fsyncs, but a hard-linked file may still be only in the page cache, because restic and cp do not
+        // fsync what they write.
         if (fstatSync(descriptor).nlink > stats.nlink) fsyncSync(descriptor)
       } finally {
         closeSync(descriptor)
@@ -88,7 +91,9 @@ export async function restoreDatabase(restoring: Restoring, to: string): Promise
   }
 }
 
-/** A link shares its owner and permissions with the file's other names, one of which may be another node's. */
+/** Whether a file may be hard-linked instead of copied. All links to a file share its owner and permissions, and
+ *  another link may be in another node's database. So the file must already have the right owner, or have no other
+ *  link. */
 function mayLink({ uid, mode, nlink }: Stats, owner: Owner | undefined): boolean {
   const isOwned = uid === (owner?.uid ?? process.geteuid?.() ?? uid)
   return (mode & 0o600) === 0o600 && (isOwned || (owner !== undefined && nlink === 1))

@@ -1,7 +1,9 @@
-// `diseq restore`: gives a home what it lacks from a backup. The home's own keys and settings stay.
+// `diseq restore`: adds to a home whatever it lacks from a backup. Keys and settings that the home already has are
+// kept.
 //
-// A restored key has no trusted signing record, so it always begins with a recovery. An interrupted restore can be
-// repeated: the home is marked until the last step, which renames the database into place.
+// A backup has no signing record, so a restored validator always starts in recovery: it asks its peers what its key has
+// signed. An interrupted restore can be run again. The home is marked as half-restored until the last step, which
+// renames the database into place.
 import {
   accessSync,
   constants,
@@ -59,7 +61,8 @@ import { beginRestore, endRestore } from './unfinished-restore.ts'
 export interface Restored {
   readonly contents: Contents
   readonly owner: Owner | undefined
-  /** Whether the node asks its peers what its key has signed before it signs. */
+  /** Whether the node will start in signing recovery: it asks its peers what its key has signed, before it signs
+   *  anything. */
   readonly isRecovering: boolean
   /** Whether neither the backup nor the home had keys, so that they were generated. */
   readonly hasNewKeys: boolean
@@ -77,12 +80,12 @@ export type Options = Omit<Restoring, 'contents' | 'genesis' | 'owner'>
  *  @throws HomeError, StorageError or the system error. */
 export async function restore(options: Options): Promise<Restored> {
   const restored = await restoreFrom(options)
-  // It may be root's, and the home is complete either way.
+  // Ignore a failure: the leftover download may belong to root, and the restore has succeeded either way.
   quietly(() => removeDownload(options))
   return restored
 }
 
-/** A killed restore may leave its download. It stays if it holds this backup. */
+/** Removes the download directory that a killed restore may have left, unless the backup being restored is inside it. */
 function removeDownload({ directory, home }: Options): void {
   const download = `${homePaths(home).database}.download`
   if (!`${realpathSync(directory)}/`.startsWith(`${realpathSync(download)}/`)) removeTree(download)
@@ -98,7 +101,8 @@ async function restoreFrom(options: Options): Promise<Restored> {
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
   if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(directory, home, contents)
-  // A backup without keys brings no accounts, and a home keeps its own.
+  // The restored home needs the upgrade checks if it, or the backup, comes from an older release. A backup without keys
+  // does not count, because it has no accounts.
   const needsUpgrade = isFromEarlierRelease(home) || (contents.source !== undefined && !contents.isUpgraded)
   const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
@@ -107,7 +111,7 @@ async function restoreFrom(options: Options): Promise<Restored> {
   makeFolderSync(home, 0o700)
   const unlock = await lockHome(home)
   const { database } = homePaths(home)
-  // It is on the same disk, so a rename can make it the database.
+  // The database is built beside its final path, on the same disk, so that one rename puts it in place.
   const staging = `${database}.restoring`
   let unmark: (() => Promise<void>) | undefined
   try {
@@ -159,7 +163,8 @@ function hasChain(home: string): boolean {
   return hasKeys(home) && exists(join(homePaths(home).database, 'CURRENT')) && !isBackup(home)
 }
 
-/** A running node always has a database, so its lock need not be tried. @throws HomeError */
+/** Refuses a home that cannot be restored into, above all one that already has a database. That also covers a running
+ *  node, so the home's lock need not be tested. @throws HomeError */
 export function requireVacant(home: string, { hasDatabase }: { readonly hasDatabase: boolean }): void {
   const { database, damagedDatabase, joiningDatabase, leftDatabase, movedTo } = homePaths(home)
   if (isBackup(home))
@@ -209,8 +214,8 @@ function votingKeyOf(home: string): PublicKey {
   return publicKeyOf(readVotingKeys(home).votingSeed)
 }
 
-/** The voting key, if it may have signed. A key from a backup always may have: a follower can have become a validator
- *  since. */
+/** The voting key that needs a signing recovery, because it may have signed before; undefined if there is none. A key
+ *  from the backup always does, even a follower's, because that node may have become a validator after the backup. */
 function keyToRecover({ directory, home, contents, genesis }: Restoring): PublicKey | undefined {
   const paths = homePaths(home)
   if ('keys/voting.seed' in contents.files) return votingKeyOf(directory)
@@ -234,8 +239,9 @@ async function recover(
   }
 }
 
-/** Records the tokens and peers that the restore is about to bring back. A file that the node has kept brings back nothing, but
- *  an accounts file that a service or a restored config.yaml names may have come from the same snapshot. */
+/** Suspends the tokens and peers that the restore is about to bring back, since they may have been revoked after the
+ *  backup (held-access.ts). Files that the home still has are not restored, so their entries stay valid. The exception
+ *  is an accounts file named by the service or by a restored config.yaml, which may be from the same old snapshot. */
 function holdRestoredAccess(restoring: Restoring): void {
   const { directory, home, contents, accountsFile, listedPeers = [] } = restoring
   const [from, to] = [homePaths(directory), homePaths(home)]
@@ -257,7 +263,8 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
   const names = [...fileNames.filter((name) => name !== listName && name in contents.files), ...retired]
   const saved = new Map(names.map((name) => [name, readFile(join(directory, name))]))
   if (contents.denials !== undefined) saved.set('denials.json', Buffer.from(contents.denials))
-  // Another node's checkpoint brings no messages, so it changes nothing about who may read at a configured home.
+  // A backup with neither keys nor a database contains no messages to protect, so its guards are not applied to a home
+  // that already has a config.yaml.
   if (contents.source === undefined && contents.database === undefined && exists(homePaths(home).config))
     saved.delete('guards.yaml')
   const add = (name: string, path = join(home, name), mode = 0o600): void => {
@@ -267,7 +274,8 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
     else if (!bytes.equals(readFileSync(path))) kept.push(path)
   }
   for (const name of ['denials.json', ...settingNames]) add(name)
-  // `diseq accounts` does not see the service's variables, and must edit the file that the node will read.
+  // Record the path in guards.yaml. `diseq accounts` does not see the service's environment variables, and must edit
+  // the same file that the node will read.
   if (accountsFile) keepGuards(home, accountsFile, { isReplacing: true })
   if ('accounts.yaml' in contents.files) {
     accountsToHold(homePaths(directory).accounts)
@@ -276,7 +284,8 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
       const [isMissing, isInHome] = [!exists(path), path.startsWith(resolve(home) + sep)]
       makeFolderSync(dirname(path))
       add('accounts.yaml', path, isInHome ? 0o600 : 0o640)
-      // The node's user chose the path, so outside the home it gets only the right to read.
+      // The node's user controls this path through config.yaml. So a file outside the home stays root's, and that user
+      // may only read it.
       if (isMissing) give(path, isInHome ? owner : owner && { ...owner, uid: 0 })
     }
   }
@@ -288,9 +297,9 @@ async function restoreFiles(restoring: Restoring): Promise<string[]> {
   return kept
 }
 
-/** Where a restore puts the accounts. The node's user can name any path in config.yaml, such as a script that root runs
- *  at login, so root creates the file for that user only in the home or in /etc/diseq.
- *  @returns also the path that the settings name, if that is another. */
+/** Where a restore writes the accounts file. The node's user can name any path in config.yaml, such as a script that
+ *  root runs at login. So on that user's behalf, root creates the file only in the home or in /etc/diseq.
+ *  @returns `path` to write to, and `wanted` if the settings name another path that was not used. */
 function accountsTarget(restoring: Restoring): { path?: string; wanted?: string } {
   const { directory, home, accountsFile, contents, owner, leavesSharedAccounts } = restoring
   const path = resolve(accountsPathOf(home, accountsFile ? { accountsFile } : loadConfig({ home, env: {} })))
@@ -298,7 +307,8 @@ function accountsTarget(restoring: Restoring): { path?: string; wanted?: string 
   if (path.startsWith(resolve(home) + sep) || allows(path, constants.R_OK)) return { path }
   const canCreate = (each: string): boolean =>
     allows(dirname(each), constants.F_OK) ? allows(dirname(each), constants.W_OK) : canCreate(dirname(each))
-  // The original home's owner wrote the backup's config.yaml, and whoever owns the backup may have changed it.
+  // The path may have been chosen by any of these users: the new home's owner, the backup's owner, who can edit it, or
+  // the original home's owner, who wrote its config.yaml.
   const user = [owner, statSync(directory), contents.source?.owner].find((each) => each && each.uid !== 0)
   const isForUser = process.geteuid?.() === 0 && user !== undefined
   if (isForUser ? isSharedAccountsFile(path, user) : !allows(path, constants.F_OK) && canCreate(path))
@@ -307,11 +317,12 @@ function accountsTarget(restoring: Restoring): { path?: string; wanted?: string 
   return { path: resolve(homePaths(home).accounts), wanted: path }
 }
 
-/** The home's own record is of other blocks. Those of a backup without a record count as new (protocol E7). */
+/** Replaces the home's `block-ages` with the backup's, because the home's describes blocks of another database. If the
+ *  backup has none, its blocks count as just received, so they are kept for a full retention period (protocol E7). */
 async function restoreBlockAges({ home, contents, owner }: Restoring): Promise<void> {
   const path = homePaths(home).blockAges
   const record = new Bookmark(path)
-  // A write would follow a symlink.
+  // Delete the file first, because writing to it would follow a symlink.
   await record.clear()
   await record.write(contents.blockAges ?? [0, 0])
   give(path, owner)
@@ -320,10 +331,12 @@ async function restoreBlockAges({ home, contents, owner }: Restoring): Promise<v
 /** Updates what a node needs to find the current validators: its checkpoint and its peers. */
 async function updateContacts({ directory, home, contents }: Restoring): Promise<void> {
   const [from, to] = [homePaths(directory), homePaths(home)]
-  // An interrupted restore may have left a checkpoint, but no genesis file.
+  // Verify the home's checkpoint with the backup's genesis file, because an interrupted restore may have left it
+  // without one.
   const present = checkpointIn({ ...to, genesis: from.genesis })
   const isNewer = (checkpointIn(from)?.height ?? 0) > (present?.height ?? 0)
-  // With a database, the home's checkpoint stays, so that the node verifies the database against it.
+  // If the backup has a database, the home's own checkpoint is kept, so that the node verifies that database against
+  // it.
   if (isNewer && contents.database === undefined) replaceFileSync(to.checkpoint, readFile(from.checkpoint))
   const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)
   const merged = [...peers].map(([peerId, known]) => ({
@@ -333,8 +346,8 @@ async function updateContacts({ directory, home, contents }: Restoring): Promise
   await new PeerFile(to.peers).save(merged)
 }
 
-/** Gives the owner those of the home's files that belong to root. The directory comes last, because its owner can then
- *  redirect the paths below it. */
+/** Changes the owner of the home's root-owned files to `owner`. The home directory itself comes last, because from
+ *  then on that user could replace the paths in it with symlinks. */
 export function giveHome({ home, owner }: Pick<Restoring, 'home' | 'owner'>): void {
   if (owner === undefined) return
   const { signingRecord } = homePaths(home)

@@ -1,5 +1,5 @@
-// `diseq restore` as root. Where the home's owner can interfere, a child that runs as that user restores the home. Root sends
-// it the files of a backup that it cannot read.
+// `diseq restore` as root. If the home's owner could plant symlinks in the home or the backup, a child process that
+// runs as that user does the restore. If that user cannot read the backup, root sends its files to the child.
 import { appendFileSync, createReadStream, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { removeTree } from '../../storage/index.ts'
@@ -37,11 +37,12 @@ import { listedFiles, requireAllFiles } from './restore-database.ts'
 
 const chunkBytes = 1024 * 1024
 
-/** In the child, while it receives files. */
+/** Releases the home's lock, which the child process holds while it receives the backup's files. */
 let unlock: (() => Promise<void>) | undefined
 
 export const tasks = {
-  /** @returns the empty directory for the files. On the database's disk, the restore takes them by hard links. */
+  /** Creates an empty directory for the backup's files, and returns it. It is on the database's disk, so that the
+   *  restore can hard-link them instead of copying them again. */
   async beginDownload(home: string, hasDatabase: boolean): Promise<string> {
     if (hasDatabase) requireVacant(home, { hasDatabase })
     makeFolderSync(home, 0o700)
@@ -94,7 +95,8 @@ async function restoreForOwner(options: Options): Promise<Restored> {
   }
 }
 
-/** Gives a new home to the backup's former owner. A home that the restore would refuse stays root's. */
+/** Gives a new home to the user who owned the backed-up one. The restore's checks run first, so that a home that it
+ *  would refuse stays root's. */
 async function handOver({ directory, home }: Options, owner: Owner): Promise<void> {
   requireVacant(home, { hasDatabase: false })
   if (exists(home)) requireSameNode(directory, home, await verifiedContents(directory))
@@ -103,7 +105,8 @@ async function handOver({ directory, home }: Options, owner: Owner): Promise<voi
   giveHome({ home, owner })
 }
 
-/** A backup that was killed during its last renames has its manifest in the draft. */
+/** The owner that the backup's manifest names. If the backup was killed during its final renames, the manifest is
+ *  still in the draft. */
 function formerOwnerIn(directory: string): Owner | undefined {
   return (contentsIn(directory) ?? contentsIn(join(directory, workName, 'new')))?.source?.owner
 }
@@ -131,18 +134,20 @@ async function sendAndRestore(
       throw error
     })
   } finally {
-    // The next restore removes what is left.
+    // Ignore a failure, because the next restore removes what is left.
     await runTask('removeTree', download).catch(() => undefined)
   }
 }
 
-/** Only what the backup lists, because its directory may hold other files of root's. */
+/** The files to send to the child: only those that the backup lists, because the directory may hold other files that
+ *  only root may read. */
 async function* namesIn(directory: string, { files, database }: Contents): AsyncGenerator<string, void> {
   yield* [contentsName, ...Object.keys(files)]
   if (database !== undefined) for await (const { name } of listedFiles(directory)) yield `database/${name}`
 }
 
-/** The owner cannot write to /etc/diseq, and gets only the right to read there. */
+/** Restores an accounts file in /etc/diseq. Root does this, because the home's owner cannot write there. The file
+ *  stays root's, and the owner may only read it. */
 function restoreSharedAccounts(directory: string, restored: Restored, owner: Owner): Partial<Restored> {
   const { missingAccountsFile: path, kept } = restored
   if (path === undefined) return {}

@@ -1,7 +1,7 @@
 // Marks a home while a restore writes to it, so that a half-restored home is neither started nor backed up.
 //
-// A restore requires a home without a database, and ends by renaming the backup's into place. That rename is its commit
-// point, so the marker means nothing in a home that has a database.
+// A restore requires a home without a database, and ends by renaming the restored database into place. That rename is
+// its commit point, so the marker is ignored in a home that has a database.
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isIoError } from '../../storage/errors.ts'
@@ -14,7 +14,8 @@ export function isHalfRestored(home: string): boolean {
   return unlessForbidden(() => exists(restoring) && !exists(join(database, 'CURRENT')))
 }
 
-/** False for a home that this user may not enter, from which a command may only want its node's address. */
+/** Runs a check for a marker file, and returns false if this user may not enter the home. A command that only looks
+ *  there for the node's address must not fail for that reason. */
 export function unlessForbidden(isMarked: () => boolean): boolean {
   try {
     return isMarked()
@@ -33,8 +34,9 @@ export function refuseHalfRestored(home: string): void {
     )
 }
 
-/** Durable when it returns.
- *  @returns a function that removes the marker unless an earlier restore left it. Call it if nothing was restored. */
+/** Writes the marker, which is durable when this returns.
+ *  @returns a function to call if the restore fails before it has changed anything. It removes the marker, unless an
+ *  earlier restore had left it. */
 export function beginRestore(home: string): () => Promise<void> {
   const { restoring } = homePaths(home)
   if (exists(restoring)) return async () => {}
