@@ -8,7 +8,7 @@ import type { Command } from 'commander'
 import {
   canInterfere,
   claimDirectory,
-  closedAbove,
+  inaccessibleParentOf,
   isSharedAccountsFile,
   type Owner,
   otherOwnerOf,
@@ -111,7 +111,7 @@ export async function dropRoot(): Promise<void> {
   const { owner, group, inputs, ownsProcess } = pending
   assert(ownsProcess, 'only a command with a process of its own can drop root')
   for (const path of inputs) holdFile(path)
-  if (closedAbove(fileURLToPath(import.meta.url), owner) !== undefined)
+  if (inaccessibleParentOf(fileURLToPath(import.meta.url), owner) !== undefined)
     await (await import('./late-modules.ts')).loadLateModules(group)
   become(owner)
   pending = undefined

@@ -4,7 +4,7 @@ import { isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../state/accounts/index.ts'
 import { checkAccessSettings, requireAnonymousEntries } from '../../state/home/access-checks.ts'
 import { accountsOfHome, readAccountsFile, sizeOf } from '../../state/home/accounts-file.ts'
-import { closesAccounts, effectiveAccounts } from '../../state/home/closed.ts'
+import { refusesAnonymousWrites, effectiveAccounts } from '../../state/home/closed.ts'
 import { loadSettings } from '../../state/home/config.ts'
 import { permissioningOf } from '../../state/home/guard-rules.ts'
 import { isThere, readTextFile } from '../../state/home/text.ts'
@@ -235,7 +235,7 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
  *  closed one. @throws UsageError if the node is unknown. */
 function absentClientTerms(target: Target, { read, bytesPerDay }: FieldChanges): FieldChanges {
   if (target.kind === 'of-home')
-    return closesAccounts(target.settings.config)
+    return refusesAnonymousWrites(target.settings.config)
       ? { bytesPerDay: bytesPerDay ?? '0', read: read ?? 'none' }
       : { bytesPerDay: bytesPerDay ?? 'unlimited', read: read ?? 'all' }
   if (read !== undefined) return {}

@@ -23,7 +23,7 @@ import { type CommonOptions, type Context, homeOption, integerOption, newCommand
 import { UsageError } from '../errors.ts'
 import { formatTime } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
-import { closeHome, requirePrivateKeys } from '../../state/home/privacy.ts'
+import { makeHomePrivate, requirePrivateKeys } from '../../state/home/privacy.ts'
 import { isReservedName, reservedNameReason } from '../../state/membership/names.ts'
 import { editLists } from '../peer-lists.ts'
 
@@ -125,7 +125,7 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
     const command = options.rotate ? 'validators propose' : 'genesis'
     terminal.note(`The validator record below is public; it is the input to "diseq ${command}".`)
   }
-  closeHome(home)
+  makeHomePrivate(home)
   requirePrivateKeys(home)
   if (hasNodeKeyAlone(home)) {
     printNodeKey(home, terminal)

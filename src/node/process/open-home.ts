@@ -6,7 +6,7 @@ import { readGenesisFile } from '../../state/home/genesis.ts'
 import { type HomePaths, homePaths } from '../../state/home/home.ts'
 import { readNodeSeed } from '../../state/home/keys.ts'
 import type { NodeConfig } from '../../state/home/options.ts'
-import { closeHome } from '../../state/home/privacy.ts'
+import { makeHomePrivate } from '../../state/home/privacy.ts'
 import { readSentFile } from '../../state/home/sent-json.ts'
 import { ValidatorSets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
@@ -98,7 +98,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     onWriteStart: node.stall.tracker('the database'),
     onOpen: (close) => parts.add(close),
   })
-  closeHome(home)
+  makeHomePrivate(home)
   const genesisText = readSentFile(paths.genesis, 'genesis')
   const checkpoint = checkpointIn(paths)
   const sets = await ValidatorSets.of(genesis, store, checkpoint)

@@ -15,7 +15,7 @@ import { BlockExecution } from './blocks/execution.ts'
 import type { ReplicaOptions } from './options.ts'
 import { AwaitedBlocks } from './signing/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
-import { Anchor } from './sync/anchor.ts'
+import { AnchorFetcher } from './sync/anchor.ts'
 import { createBlockRepair } from './sync/block-repair.ts'
 import { lowestRoundTrip, typicalRoundTripMs } from './peers/round-trip.ts'
 import { GossipRepair } from './peers/gossip-repair.ts'
@@ -93,7 +93,7 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
   const { genesis, settings, store, keys, sets, signing, transport, clock, log } = options
   const { attestingKey, attesterStore, schemes = nativeSchemes } = options
   const headerSource = new PeerSource({ transport, clock, log, roundsMax: Number.POSITIVE_INFINITY })
-  const anchor = new Anchor({ trust, transport, source: headerSource })
+  const anchor = new AnchorFetcher({ trust, transport, source: headerSource })
   const signingGate = new SigningGate({ genesis, signing })
   const selfAt = (height: Height) =>
     signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined

@@ -26,7 +26,7 @@ import type { ReplicaOptions } from './options.ts'
 import { type Loaded, type Parts, createParts } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
-import type { Anchor } from './sync/anchor.ts'
+import type { AnchorFetcher } from './sync/anchor.ts'
 import { oldBlocksSource } from './sync/old-blocks.ts'
 import { type OwnChain, ownChain, readServedFacts } from './sync/own-chain.ts'
 import { unlessEnded } from './sync/peer-source.ts'
@@ -87,7 +87,7 @@ export class ChainReplica {
   }
 
   /** The block that this node trusted when it started, and whether its stored blocks are known to lead to it. */
-  get anchor(): Pick<Anchor, 'height' | 'isTied' | 'reachedHeight'> {
+  get anchor(): Pick<AnchorFetcher, 'height' | 'isTied' | 'reachedHeight'> {
     return this.#parts.anchor
   }
 

@@ -8,7 +8,7 @@ import { replaceFileSync } from '../storage/whole-file.ts'
 import type { Validator } from '../../core/types/index.ts'
 import { accountsOfHome } from './accounts-file.ts'
 import { checkpointIn } from './checkpoint.ts'
-import { closesAccounts, effectiveAccounts, isClosedNode } from './closed.ts'
+import { refusesAnonymousWrites, effectiveAccounts, isClosedNode } from './closed.ts'
 import { accountsPathOf, type NodeConfig, type Settings, sourceOf } from './config.ts'
 import { readGenesisFile } from './genesis.ts'
 import { permissioningOf } from './guard-rules.ts'
@@ -169,7 +169,7 @@ export function requireAnonymousEntries(
 ): void {
   const absent = Object.entries(anonymousLines).filter(([name]) => !(name in file))
   const isOnlyAnonymous = absent.length === 1 && Object.keys(file.accounts ?? {}).length === 0
-  if (absent.length === 0 || isOnlyAnonymous || (config && closesAccounts(config))) return
+  if (absent.length === 0 || isOnlyAnonymous || (config && refusesAnonymousWrites(config))) return
   const linesOf = (kind: 'refusing' | 'admitting') =>
     absent.map(([name, terms]) => `"${name}: ${terms[kind]}"`).join(' and ')
   throw new HomeError(

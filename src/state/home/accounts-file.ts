@@ -6,7 +6,7 @@ import { maxNamespaceBytes } from '../../core/codec/index.ts'
 import type { PeerId } from '../../core/types/index.ts'
 import { suggestion } from '../../util/spelling.ts'
 import { escaped, withoutFormatCharacters } from '../../util/visible-text.ts'
-import { closesAccounts } from './closed.ts'
+import { refusesAnonymousWrites } from './closed.ts'
 import { accountsPathOf, type Settings, sourceOf } from './config.ts'
 import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
@@ -99,7 +99,7 @@ export function missingAccounts(path: string, settings: Settings): HomeError {
  *  to be created. */
 export function awaitsAccounts(settings: Settings): boolean {
   const isUnset = (key: 'requireAccounts' | 'accountsFile') => sourceOf(settings, key) === undefined
-  return closesAccounts(settings.config) && isUnset('requireAccounts') && isUnset('accountsFile')
+  return refusesAnonymousWrites(settings.config) && isUnset('requireAccounts') && isUnset('accountsFile')
 }
 
 /** Parses a size such as `20GB` or `1.5 GiB` into bytes; undefined if the text is not a valid size. */

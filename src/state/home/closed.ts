@@ -22,20 +22,20 @@ export function isClosedGenesis(path: string): boolean {
 }
 
 /** Whether the node refuses anonymous writes, whatever its accounts file says. */
-export function closesAccounts({ closed, requireAccounts }: NodeConfig): boolean {
+export function refusesAnonymousWrites({ closed, requireAccounts }: NodeConfig): boolean {
   return closed === 'on' && requireAccounts === 'on'
 }
 
 /** Whether the node is closed: it is permissioned, and refuses anonymous writes. It then exchanges messages only with
  *  confirmed validators, and with listed peers and accounts that have an owner. */
 export function isClosedNode(config: NodeConfig): boolean {
-  return config.permissioned === 'on' && closesAccounts(config)
+  return config.permissioned === 'on' && refusesAnonymousWrites(config)
 }
 
 /** The accounts as the node applies them. A closed node forbids anonymous writes whatever the file says, and allows
  *  anonymous reads only if the file grants them. */
 export function effectiveAccounts(file: AccountsFile, config: NodeConfig): AccountsFile {
-  if (!closesAccounts(config)) return file
+  if (!refusesAnonymousWrites(config)) return file
   const anonymousClients = { ...file.anonymousClients, bytesPerDay: 0 }
   return { ...file, anonymousClients, anonymousPeers: { bytesPerDay: 0 } }
 }

@@ -10,7 +10,7 @@ import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { hasKeys, type NodeKeys, randomKeys, readKeys, writeKeys } from './keys.ts'
 import type { NodeConfig } from './options.ts'
-import { closeHome } from './privacy.ts'
+import { makeHomePrivate } from './privacy.ts'
 import { readFile, readTextFile } from './text.ts'
 
 export { HomeError, type HomeErrorCode } from './home-error.ts'
@@ -52,7 +52,7 @@ export function makeHome({
 }): NodeIdentity {
   const paths = homePaths(home)
   const genesisText = genesisToJson(genesis)
-  const isGenesisDue = isCutOff(paths.genesis, genesisText)
+  const isGenesisDue = isTruncated(paths.genesis, genesisText)
   if (!isGenesisDue && (hasMoreThanGenesis(home) || readGenesisFile(paths.genesis).hash !== genesis.hash)) {
     throw new HomeError(
       'exists',
@@ -60,10 +60,10 @@ export function makeHome({
     )
   }
   const configText = configFileText(config, notes)
-  const isConfigDue = isCutOff(paths.config, configText)
+  const isConfigDue = isTruncated(paths.config, configText)
   if (!isConfigDue) checkConfig(paths.config, config)
   makeFolderSync(home)
-  closeHome(home)
+  makeHomePrivate(home)
   if (!hasKeys(home)) writeKeys(home, randomKeys())
   const keys = readKeys(home)
   const identity = { genesis, keys, validatorIndex: validatorIndexOf(genesis, keys) }
@@ -83,7 +83,7 @@ function hasMoreThanGenesis(home: string): boolean {
 }
 
 /** Whether a file is missing or holds only a prefix of the expected text, as after a write to a full disk. */
-function isCutOff(path: string, dueText: string): boolean {
+function isTruncated(path: string, dueText: string): boolean {
   const text = exists(path) ? Buffer.from(readFile(path)).toString() : ''
   return text.length < dueText.length && dueText.startsWith(text)
 }

@@ -6,7 +6,7 @@ import { LevelStore, lockRecord, StorageError } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { claimDirectory, closedAbove, give, otherOwnerOf } from './owner.ts'
+import { claimDirectory, inaccessibleParentOf, give, otherOwnerOf } from './owner.ts'
 import { canReplacePath } from './root-paths.ts'
 import { withTasks } from './owner-process.ts'
 import { readTextFile } from './text.ts'
@@ -14,7 +14,7 @@ import { readTextFile } from './text.ts'
 /** The steps of a move. Root runs each as the home's owner if that user could redirect its paths with a symlink. */
 export const tasks = {
   requireUnused,
-  anchorLinks,
+  makeLinksAbsolute,
   rename,
   makeParent: (path: string) => makeFolderSync(dirname(path)),
   removeNote: (home: string) => rmSync(homePaths(home).movedTo, { force: true }),
@@ -40,26 +40,26 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
   const owner = otherOwnerOf(from)
   if (owner !== undefined) claimDirectory(target, owner)
-  const isOpen = (path: string) => owner !== undefined && canReplacePath(path, owner)
-  const isClosed = owner !== undefined && closedAbove(source, owner) !== undefined
+  const canRedirect = (path: string) => owner !== undefined && canReplacePath(path, owner)
+  const isUnreachable = owner !== undefined && inaccessibleParentOf(source, owner) !== undefined
   await withTasks({ owner, tasks, url: import.meta.url, cwd: source }, async (runTask) => {
     // The child process starts with the home as its working directory, and uses a relative path if its user cannot
     // enter a directory above the home.
-    const inside = isClosed ? '.' : source
+    const inside = isUnreachable ? '.' : source
     await runTask('requireUnused', inside)
-    await runTask('anchorLinks', inside, source)
-    if (isOpen(dirname(target))) await runTask('makeParent', target)
+    await runTask('makeLinksAbsolute', inside, source)
+    if (canRedirect(dirname(target))) await runTask('makeParent', target)
     else tasks.makeParent(target)
     // Remove a MOVED note left by an earlier move, because a rename can replace only an empty directory.
-    if (isOpen(target)) await runTask('removeNote', target)
+    if (canRedirect(target)) await runTask('removeNote', target)
     else tasks.removeNote(target)
     // A rename follows symlinks in the parent directories of its paths, but not in their last components. So root may
     // do it unless the owner can redirect one of the parents, or a symlink that led to the source.
-    const isLed = isOpen(from) && source !== resolve(from)
-    if (isLed || isOpen(dirname(target)) || (!isClosed && isOpen(dirname(source))))
+    const mayBeRedirected = canRedirect(from) && source !== resolve(from)
+    if (mayBeRedirected || canRedirect(dirname(target)) || (!isUnreachable && canRedirect(dirname(source))))
       await runTask('rename', source, target, to)
     else rename(source, target, to)
-    if (!isClosed && isOpen(source)) return runTask('leaveNote', source, target)
+    if (!isUnreachable && canRedirect(source)) return runTask('leaveNote', source, target)
     tasks.leaveNote(source, target)
     for (const path of [homePaths(source).movedTo, source]) give(path, owner)
   })
@@ -82,7 +82,7 @@ function rename(source: string, target: string, name: string): void {
 
 /** Makes relative symlinks that leave the home absolute. Otherwise the moved node would start without its database or
  *  signing record. @param real the home's real path. */
-function anchorLinks(home: string, real: string): void {
+function makeLinksAbsolute(home: string, real: string): void {
   for (const entry of readdirSync(home, { withFileTypes: true })) {
     const path = join(home, entry.name)
     const target = entry.isSymbolicLink() ? readlinkSync(path) : path

@@ -53,7 +53,7 @@ function nearestEntryOf(path: string): Stats | undefined {
   const above = parentsOf(path)
     .map((each) => quietly(() => lstatSync(each)))
     .findLast((each) => each !== undefined)
-  return above && closedAbove(path, above) === undefined ? above : undefined
+  return above && inaccessibleParentOf(path, above) === undefined ? above : undefined
 }
 
 /** The user whose rights a command must use: the home's owner, if this process is root and that user can write to the
@@ -84,7 +84,7 @@ export function nextOwnerOf(home: string, former: Owner | undefined): Owner | un
   const here =
     former && (users().find(({ name }) => name === former.name) ?? { uid: former.uid, gid: former.gid })
   return [ownerOf(home), here].find(
-    (owner) => owner !== undefined && owner.uid !== 0 && closedAbove(home, owner) === undefined,
+    (owner) => owner !== undefined && owner.uid !== 0 && inaccessibleParentOf(home, owner) === undefined,
   )
 }
 
@@ -95,7 +95,7 @@ export function give(path: string, owner: Owner | undefined): void {
 }
 
 /** The topmost parent directory of a path that the user cannot enter; undefined if the user can reach the path. */
-export function closedAbove(path: string, user: Owner): string | undefined {
+export function inaccessibleParentOf(path: string, user: Owner): string | undefined {
   const forms = [resolve(path), quietly(() => realpathSync(path)) ?? []].flat()
   return forms.flatMap(parentsOf).find((directory) => {
     const stats = quietly(() => statSync(directory))
@@ -106,7 +106,7 @@ export function closedAbove(path: string, user: Owner): string | undefined {
 
 /** @throws HomeError */
 export function requireReachable(home: string, owner: Owner): void {
-  const closed = closedAbove(home, owner)
+  const closed = inaccessibleParentOf(home, owner)
   if (closed === undefined) return
   const quoted = /^[\w/.-]+$/.test(home) ? home : `'${home.replaceAll("'", "'\\''")}'`
   throw new HomeError(

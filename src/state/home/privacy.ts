@@ -10,7 +10,7 @@ const stickyBit = 0o1000
 /** Removes all group and other permissions from the home, and from the database directory, which may be on another
  *  disk. A directory is left unchanged if it is shared like /tmp, or if this user does not own it, as with the top of
  *  a volume. */
-export function closeHome(home: string): void {
+export function makeHomePrivate(home: string): void {
   for (const path of [home, homePaths(home).database])
     quietly(() => {
       const { mode } = statSync(path)

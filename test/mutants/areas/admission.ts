@@ -97,7 +97,7 @@ export default [
   },
   {
     name: 'reads-without-paying',
-    patch: { file: 'node/network/transport/metering.ts', from: 'pay(timeOfPiece())', to: 'timeOfPiece()' },
+    patch: { file: 'node/network/transport/metering.ts', from: 'pay(timeOfChunk())', to: 'timeOfChunk()' },
     killedBy: 'fifty flooding peers together take no more than the budget',
   },
   {

@@ -122,7 +122,7 @@ export default [
   },
   {
     name: 'backup-ignores-interrupted-exchange',
-    patch: { file: 'state/home/backup/backup.ts', from: 'await finishExchange(directory)', to: '' },
+    patch: { file: 'state/home/backup/backup.ts', from: 'await finishSwap(directory)', to: '' },
     killedBy: 'stays restorable and guarded after a crash at any rename',
   },
   {

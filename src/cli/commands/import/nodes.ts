@@ -30,7 +30,7 @@ import { sinceKey } from '../../../client/writing/options.ts'
 import { Failure } from '../../errors.ts'
 import { groupsOf } from '../send/message-input.ts'
 import type { Chain, Position, Range } from './ports.ts'
-import type { Anchor } from './state.ts'
+import type { BlockRef } from './state.ts'
 
 interface Options {
   readonly nodes: readonly string[]
@@ -73,13 +73,13 @@ export class Nodes implements Chain {
     return sizeInBatch(stored) - (set?.limits.maxMessageBytes ?? Infinity)
   }
 
-  async latest(known: Anchor): Promise<Anchor> {
+  async latest(known: BlockRef): Promise<BlockRef> {
     const latest = await this.blockAt(await this.#heightFrom(known.height))
     await this.requireBlock(known)
     return latest
   }
 
-  async blockAt(height: number): Promise<Anchor> {
+  async blockAt(height: number): Promise<BlockRef> {
     if (height === 0) return { height, id: this.#options.trust.genesis.hash }
     const read = () =>
       retryDuringRestart(this.#context, () => this.#verified.headers({ from: height, to: height }))
@@ -88,7 +88,7 @@ export class Nodes implements Chain {
     return { height, id: header.id }
   }
 
-  async requireBlock({ height, id }: Anchor): Promise<void> {
+  async requireBlock({ height, id }: BlockRef): Promise<void> {
     // A pruned block has nothing to compare. Rows after it are protected by `since`.
     const found = await this.blockAt(height).catch((error: unknown) =>
       error instanceof ClientError && isPruned(error) ? { id } : Promise.reject(error),

@@ -1,6 +1,6 @@
 // What an import needs from a network. Every result is proven, except that of `knowsAny`.
 import type { OutgoingMessage } from '../../../client/index.ts'
-import type { Anchor } from './state.ts'
+import type { BlockRef } from './state.ts'
 
 export interface Position {
   readonly height: number
@@ -17,10 +17,10 @@ export interface Chain {
   /** The same arguments always give the same message. It is signed if it has an expiry. */
   messageOf(text: string, timestamp: number, expiresAt: number | undefined): Promise<OutgoingMessage>
   /** The latest block. @throws as `requireBlock` for `known`. */
-  latest(known: Anchor): Promise<Anchor>
-  blockAt(height: number): Promise<Anchor>
+  latest(known: BlockRef): Promise<BlockRef>
+  blockAt(height: number): Promise<BlockRef>
   /** @throws if no node has reached this block, or the chain has another in its place. */
-  requireBlock(anchor: Anchor): Promise<void>
+  requireBlock(anchor: BlockRef): Promise<void>
   /** Sends messages in order, and yields the positions of all of them, or throws. A message that is final already, in
    *  a block from `since` on, keeps its position. */
   send(messages: readonly OutgoingMessage[], since: number): AsyncIterable<readonly Position[]>

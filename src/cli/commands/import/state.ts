@@ -16,7 +16,7 @@ interface Prefix {
   readonly digest: string
 }
 
-export interface Anchor {
+export interface BlockRef {
   readonly height: number
   readonly id: string
 }
@@ -39,7 +39,7 @@ export interface State extends Destination, Nonces {
   /** Absent if release 0.10.0 began the import. */
   readonly layout?: Layout
   /** A proven block. Every row of `final` is in it or below it, and no later row is. */
-  readonly anchor: Anchor
+  readonly anchor: BlockRef
   readonly final: Prefix
   /** The rows that a node may have. Those after `final` are the open batch, whose signatures end at `expiresAt`. */
   readonly sent?: Prefix & { readonly expiresAt?: number }

@@ -14,7 +14,7 @@ import { wasSent } from './earlier-import.ts'
 import { expiryOfBatch } from './expiries.ts'
 import { timestampOf } from './nonces.ts'
 import type { Chain, Position } from './ports.ts'
-import { type Anchor, RowDigest, type State } from './state.ts'
+import { type BlockRef, RowDigest, type State } from './state.ts'
 
 /** A batch takes a round of finality and two synced writes, and must fit into a signature's life. */
 const batchMax = { rows: 5_000, length: 2 * 1024 * 1024 } as const
@@ -73,7 +73,7 @@ export async function transfer(rows: AsyncIterable<Line>, start: State, options:
 
 /** Rows are sent in order, so the first one after the final rows speaks for all.
  *  @throws Failure if a run has sent it that the state does not know of. */
-async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Chain): Promise<void> {
+async function requireUnsent(row: Line, state: State, latest: BlockRef, chain: Chain): Promise<void> {
   const timestamps = [timestampOf(state, state.final.rows)]
   const range = { from: state.anchor.height + 1, to: latest.height }
   if (await wasSent(chain, { text: row.text, timestamps, isSigned: state.sender !== null }, range))
@@ -82,7 +82,7 @@ async function requireUnsent(row: Line, state: State, latest: Anchor, chain: Cha
     )
 }
 
-function opened(batch: readonly Line[], closed: State, digest: RowDigest, latest: Anchor): State {
+function opened(batch: readonly Line[], closed: State, digest: RowDigest, latest: BlockRef): State {
   const expiry =
     closed.sender === null ? {} : { expiresAt: expiryOfBatch(closed.anchor.height, latest.height) }
   return { ...closed, anchor: latest, sent: { ...digest.prefix(batch.map(({ text }) => text)), ...expiry } }

@@ -54,7 +54,7 @@ interface Entry {
   notBefore: number
   /** End of the cooldown after this node has deliberately disconnected the peer. It is separate from `notBefore`,
    *  which the disconnect event resets. */
-  restsUntil: number
+  cooldownUntil: number
   isDialling: boolean
 }
 
@@ -129,7 +129,7 @@ export class AddressBook {
     if (entry === undefined) return
     entry.isDialling = false
     if (result === 'skipped') {
-      entry.restsUntil = this.#options.now() + this.#options.redialMinMs
+      entry.cooldownUntil = this.#options.now() + this.#options.redialMinMs
       return
     }
     if (result === 'failed') {
@@ -185,7 +185,7 @@ export class AddressBook {
   /** Call after deliberately disconnecting a peer, to suspend dials to it for a while. */
   rest(peer: PeerId, durationMs: number): void {
     const entry = this.#entries.get(peer)
-    if (entry !== undefined) entry.restsUntil = this.#options.now() + durationMs
+    if (entry !== undefined) entry.cooldownUntil = this.#options.now() + durationMs
   }
 
   /** All peers with all their addresses, to be saved for the next start. Validators come first, and each peer's most
@@ -195,8 +195,8 @@ export class AddressBook {
   }
 
   /** Peers with a reliable address, suitable for peer exchange. */
-  sure(): KnownPeer[] {
-    return this.#listed((addresses) => addresses.sure())
+  reliable(): KnownPeer[] {
+    return this.#listed((addresses) => addresses.reliable())
   }
 
   addressesOf(peer: PeerId): string[] {
@@ -218,10 +218,10 @@ export class AddressBook {
 
   /** The more peers a follower has, the longer it backs off from one that keeps refusing it. Hundreds of followers
    *  would otherwise exhaust a full validator's handshake budget. */
-  #dueAt({ peer, notBefore, restsUntil, refusals }: Entry, peerCount: number): number {
+  #dueAt({ peer, notBefore, cooldownUntil, refusals }: Entry, peerCount: number): number {
     const { self, isValidator, access, redialMaxMs } = this.#options
     const backsOff = refusals >= 2 && !isValidator(self) && peer !== undefined && !access.listed.has(peer)
-    return Math.max(restsUntil, notBefore + (backsOff ? peerCount * redialMaxMs : 0))
+    return Math.max(cooldownUntil, notBefore + (backsOff ? peerCount * redialMaxMs : 0))
   }
 
   #backOff(entry: Entry): void {
@@ -268,7 +268,7 @@ export class AddressBook {
       failures: 0,
       refusals: 0,
       notBefore: known?.notBefore ?? this.#options.now() + (this.#waitsFor(made.peer) ? dialYieldMs : 0),
-      restsUntil: known?.restsUntil ?? 0,
+      cooldownUntil: known?.cooldownUntil ?? 0,
       isDialling: known?.isDialling ?? false,
     }
     this.#entries.set(key, entry)
@@ -288,7 +288,7 @@ export class AddressBook {
     let worst: Entry | undefined
     for (const entry of this.#entries.values()) {
       if (this.#isPermanent(entry) || entry.isDialling) continue
-      if (isForPex && entry.addresses.sure().length > 0) continue
+      if (isForPex && entry.addresses.reliable().length > 0) continue
       if (worst === undefined || evictionRank(entry) > evictionRank(worst)) worst = entry
     }
     if (worst === undefined) return false
@@ -298,5 +298,5 @@ export class AddressBook {
 }
 
 function evictionRank({ addresses, failures }: Entry): number {
-  return failures + (addresses.sure().length === 0 ? untrustedFailuresMax : 0)
+  return failures + (addresses.reliable().length === 0 ? untrustedFailuresMax : 0)
 }

@@ -42,7 +42,7 @@ export class BootstrapLog {
       return undefined
     }
     if (parsed.peer === self) {
-      this.isOwn(text)
+      this.pointsToSelf(text)
       return undefined
     }
     const { address, peer } = parsed
@@ -56,7 +56,7 @@ export class BootstrapLog {
   }
 
   /** Call when an address led back to this node, which is normal if all nodes share one list. */
-  isOwn(address: string): void {
+  pointsToSelf(address: string): void {
     this.#options.log.info({ address }, 'ignoring a bootstrap address that points to this node')
   }
 

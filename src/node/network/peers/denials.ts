@@ -27,7 +27,7 @@ export class Denials {
   names: readonly string[] = []
   /** The validators that f + 1 voting power denies, but that this node still admits, because the remaining validators
    *  would not be a quorum. */
-  missed: readonly PeerId[] = []
+  notAdopted: readonly PeerId[] = []
   /** The denials that this node announces to its peers. They include only its own operator's: if adopted denials were
    *  announced too, nodes would keep them alive for each other after the operators had lifted them. */
   announcement: readonly AnnouncedDenial[] = []
@@ -64,7 +64,7 @@ export class Denials {
     )
     const admittedPower = validators.reduce((sum, each) => sum + (own.has(each.peerId) ? 0 : each.power), 0)
     this.keys = new Set([...own, ...adoptedAmong(announced, admittedPower - newest.thresholds.quorum)])
-    this.missed = announced.flatMap(({ peerId }) => (this.keys.has(peerId) ? [] : peerId))
+    this.notAdopted = announced.flatMap(({ peerId }) => (this.keys.has(peerId) ? [] : peerId))
     this.names = [...new Set([...companies, ...others.expelled].flatMap(({ name }) => name || []))]
 
     const indexesOf = (some: ReadonlySet<PeerId>) =>

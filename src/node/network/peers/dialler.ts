@@ -332,7 +332,7 @@ export class Dialler {
     counters.add('dials_failed')
     if (peer === undefined && isOfSelf(error)) {
       book.forget(key)
-      bootstrapLog.isOwn(address)
+      bootstrapLog.pointsToSelf(address)
       return
     }
     book.dialled(target, 'failed')

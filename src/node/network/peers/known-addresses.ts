@@ -49,7 +49,7 @@ export class KnownAddresses {
   }
 
   /** Addresses reliable enough to share with other peers, best first. */
-  sure(): string[] {
+  reliable(): string[] {
     return [...new Set([...this.#kept.worked, ...this.#kept.configured, ...this.#kept.itself])]
   }
 

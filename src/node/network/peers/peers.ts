@@ -239,7 +239,7 @@ export class Peers {
     if (!hasPex) return []
     const scope = this.#scopeOf(asker)
     const own = likeliestFirst(node.getMultiaddrs().map((address) => address.toString()))
-    const known = book.sure().filter(({ peer }) => peer !== asker && !access.isPrivate(peer))
+    const known = book.reliable().filter(({ peer }) => peer !== asker && !access.isPrivate(peer))
     if (known.length >= listedPeersMax) known.sort(() => Math.random() - 0.5)
     return [{ peer: self, addresses: own }, ...known].flatMap(({ peer, addresses }) => {
       const advertised = validIn(scope, addresses)

@@ -35,7 +35,7 @@ const debtMaxSeconds = 60
 const creditMaxMs = 20
 /** Time limit for processing one chunk. A single packet can complete a gossip message with thousands of frames, and
  *  those still unprocessed after this time are dropped. */
-const pieceMaxMs = 100
+const chunkMaxMs = 100
 /** How far `cpuMs` may lag behind, because the operating system updates it only at each scheduler tick. */
 const cpuTickMs = 4
 
@@ -45,7 +45,7 @@ export class TimeBudget {
   readonly #ofAccounts: FairBudget<PeerId>
   readonly #sessions = new Map<PeerId, Session>()
   /** The chunk being processed. */
-  #piece: { readonly peer: PeerId; readonly tookMs: () => number } | undefined
+  #chunk: { readonly peer: PeerId; readonly tookMs: () => number } | undefined
 
   constructor(options: TimeBudgetOptions) {
     this.#options = options
@@ -77,22 +77,22 @@ export class TimeBudget {
   }
 
   /** Call before processing a chunk of a peer's data. The returned function gives the time taken. */
-  startPiece(peer: PeerId): () => number {
+  startChunk(peer: PeerId): () => number {
     const { now, cpuMs } = this.#options
     const [startMs, startCpuMs] = [now(), cpuMs()]
     // Elapsed time is precise, but on a busy machine it includes time spent running other processes. So it is capped by
     // the CPU time, which is coarser.
-    const piece = { peer, tookMs: () => Math.min(now() - startMs, cpuMs() - startCpuMs + cpuTickMs) }
-    this.#piece = piece
+    const chunk = { peer, tookMs: () => Math.min(now() - startMs, cpuMs() - startCpuMs + cpuTickMs) }
+    this.#chunk = chunk
     return () => {
-      if (this.#piece === piece) this.#piece = undefined
-      return piece.tookMs()
+      if (this.#chunk === chunk) this.#chunk = undefined
+      return chunk.tookMs()
     }
   }
 
   /** Whether this peer's current chunk has held the main thread for too long. */
   isOverrunning(peer: PeerId): boolean {
-    return this.#piece?.peer === peer && this.#piece.tookMs() > pieceMaxMs && this.#options.isIndependent()
+    return this.#chunk?.peer === peer && this.#chunk.tookMs() > chunkMaxMs && this.#options.isIndependent()
   }
 
   /** Charges a peer for time. Returns undefined if it may continue now, or else a promise that resolves on its turn or

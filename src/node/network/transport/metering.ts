@@ -55,10 +55,10 @@ export function meter(
   receiving.onData = (data) => {
     if (!isMeasuring && budget.isMetered(peer)) {
       isMeasuring = true
-      const timeOfPiece = budget.startPiece(peer)
+      const timeOfChunk = budget.startChunk(peer)
       afterMicrotasks(() => {
         isMeasuring = false
-        pay(timeOfPiece())
+        pay(timeOfChunk())
       })
     }
     onData(data)

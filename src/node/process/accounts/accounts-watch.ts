@@ -16,7 +16,7 @@ import {
   newAccountsText,
   readAccountsFile,
 } from '../../../state/home/accounts-file.ts'
-import { closesAccounts, effectiveAccounts } from '../../../state/home/closed.ts'
+import { refusesAnonymousWrites, effectiveAccounts } from '../../../state/home/closed.ts'
 import { accountsPathOf, reloadSettings, sourceOf } from '../../../state/home/config.ts'
 import { recordAccounts, recordGuards } from '../../../state/home/guards.ts'
 import { heldCredentials } from '../../../state/home/held-access.ts'
@@ -102,7 +102,8 @@ export class AccountsWatch {
     const { config } = this.#home
     const file = effectiveAccounts(written, config)
     const anonymous = [written.anonymousClients, written.anonymousPeers]
-    this.#isOverruled = closesAccounts(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
+    this.#isOverruled =
+      refusesAnonymousWrites(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
     const own = {
       owner: 'self',
       tokens: [tokenHashOf(this.#token)],

@@ -100,11 +100,11 @@ export function denialWarnings(
 ): WarningView[] {
   const isDenied = (peer: PeerId) => peer !== network.peerId && network.access.isDenied(peer)
   const denied = [...sets.validatorPeers.newest].filter(isDenied)
-  const { missed } = network.access.denials
+  const { notAdopted } = network.access.denials
   const reasons = [
-    missed.length === 0
+    notAdopted.length === 0
       ? undefined
-      : `this node admits ${namesOf(missed, sets)}, which validators with f + 1 voting power deny, because the rest would be no quorum; if they are right, run "diseq access deny ${missed.join(' ')}"`,
+      : `this node admits ${namesOf(notAdopted, sets)}, which validators with f + 1 voting power deny, because the rest would be no quorum; if they are right, run "diseq access deny ${notAdopted.join(' ')}"`,
     denied.length === 0
       ? undefined
       : `this node denies validators that still have voting power; they can read and write through any node that has not denied them: ${namesOf(denied, sets)}`,

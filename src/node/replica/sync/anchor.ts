@@ -12,17 +12,17 @@ import type { PeerSource } from './peer-source.ts'
 
 type Asking = Pick<Transport<'headers' | 'blocks' | 'sets'>, 'ask'>
 
-export interface AnchorOptions {
+export interface AnchorFetcherOptions {
   readonly trust: ChainTrust
   readonly transport: Asking
   readonly source: Pick<PeerSource, 'ask'>
 }
 
-export class Anchor {
-  readonly #options: AnchorOptions
+export class AnchorFetcher {
+  readonly #options: AnchorFetcherOptions
   readonly #walks = new SerialQueue()
 
-  constructor(options: AnchorOptions) {
+  constructor(options: AnchorFetcherOptions) {
     this.#options = options
   }
 

@@ -7,7 +7,7 @@ import type { Log, Verifier } from '../ports.ts'
 import { ChainTrust } from '../trust/chain-trust.ts'
 import { storedRules } from '../validator-sets.ts'
 import { askForBlock, requireIds, requireWhole, unlessInvalid, WrongAnswer } from '../peers/asking.ts'
-import { Anchor } from './anchor.ts'
+import { AnchorFetcher } from './anchor.ts'
 import type { Line } from './attempts.ts'
 import { ownIds } from './own-chain.ts'
 import { PeerSource, type PeerSourceOptions, unlessEnded } from './peer-source.ts'
@@ -43,7 +43,7 @@ export function createBlockRepair(options: BlockRepairOptions): (height: Height)
 async function repair(options: BlockRepairOptions, source: PeerSource, height: Height): Promise<boolean> {
   const { genesis, verifier, transport, store, log } = options
   const trust = new ChainTrust({ genesis, verifier, own: ownIds(store) })
-  const id = await new Anchor({ trust, transport, source }).idAt(height)
+  const id = await new AnchorFetcher({ trust, transport, source }).idAt(height)
   const restore = height < store.firstHeight ? restoreIds : restoreBlock
   return source.ask(`block ${height} again`, async (peer, line) => {
     const isRestored = await restore(options, { peer, line, height, id, trust })

@@ -33,7 +33,7 @@ import { mark } from '../../../util/marks.ts'
 import { followLinks, requireIds, requireWhole, unlessInvalid, WrongAnswer } from '../peers/asking.ts'
 import type { Log, Verifier } from '../ports.ts'
 import { ChainTrust } from '../trust/chain-trust.ts'
-import { Anchor } from './anchor.ts'
+import { AnchorFetcher } from './anchor.ts'
 import type { Line } from './attempts.ts'
 import { fetchOlderLinks } from './older-links.ts'
 import { type OwnChain, readOwnFacts } from './own-chain.ts'
@@ -86,7 +86,7 @@ export class EraJoin {
     const best = bestHeight()
     const trust = new ChainTrust({ ...this.#options, own: await readOwnFacts(genesis, own) })
     const parts = { ...this.#options, trust, source: this.#source }
-    const download = { ...parts, anchor: new Anchor(parts) }
+    const download = { ...parts, anchor: new AnchorFetcher(parts) }
     const plan = await fetchPlan(download, best)
     const start = eraStart(plan, best + 1)
     if (start === undefined) throw new SourceEnded('the chain has no era yet')
@@ -129,7 +129,7 @@ export class EraJoin {
 interface Download {
   readonly trust: ChainTrust
   readonly source: PeerSource
-  readonly anchor: Anchor
+  readonly anchor: AnchorFetcher
 }
 
 interface Heights {

@@ -37,7 +37,7 @@ import {
   retiredKeyNames,
   settingNames,
 } from './contents.ts'
-import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
+import { finishSwap, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
 import { keptRemedy, requireNoLostFiles, requireNoLostForks, requireValidatorKeys } from './lost-files.ts'
 import { writePublicFiles } from './public-files.ts'
 import { refuseHalfRestored } from './unfinished-restore.ts'
@@ -67,7 +67,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
     ...(hasKeys && { source: { home: realpathSync(home), owner: ownerOf(home) } }),
   }
   refuseHalfRestored(home)
-  await finishExchange(directory)
+  await finishSwap(directory)
   requireReplaceable(directory, home, origin)
   // Fail if a key or the accounts file is missing or damaged, so that the backup that still has it is not replaced.
   if (hasKeys) {

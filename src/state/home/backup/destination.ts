@@ -69,7 +69,7 @@ export async function replaceBackup(
     const contents = await write(draft)
     if (contents.database === undefined) removeTree(join(draft, 'database'))
     replaceFileSync(join(draft, contentsName), contentsText(contents), { mode: 0o600 })
-    await exchange(directory, contents)
+    await swap(directory, contents)
     return contents
   } finally {
     await cleanUp(directory, unlock)
@@ -78,9 +78,9 @@ export async function replaceBackup(
 
 /** Completes the swap of the old and new backups, if a crash has interrupted it. Call before reading a backup.
  *  @throws HomeError */
-export async function finishExchange(directory: string): Promise<void> {
+export async function finishSwap(directory: string): Promise<void> {
   const { work, draft } = workPaths(directory)
-  if (!isExchanging(directory)) return
+  if (!isSwapping(directory)) return
   // Root must not finish another user's backup. That user could redirect the lock and the renames with symlinks, and
   // could have written any owner into the manifest.
   const { uid } = lstatSync(work)
@@ -94,24 +94,24 @@ export async function finishExchange(directory: string): Promise<void> {
   const unlock = await lock(directory)
   try {
     const contents = contentsIn(draft)
-    if (contents !== undefined) await exchange(directory, contents)
+    if (contents !== undefined) await swap(directory, contents)
   } finally {
     await cleanUp(directory, unlock)
   }
 }
 
 /** Whether a swap has begun and not finished: the old manifest is gone, and the new one is still in the draft. */
-function isExchanging(directory: string): boolean {
+function isSwapping(directory: string): boolean {
   return !exists(join(directory, contentsName)) && exists(join(workPaths(directory).draft, contentsName))
 }
 
-/** Releases the lock, and removes the work directory unless `finishExchange` needs it. What cannot be removed is left
+/** Releases the lock, and removes the work directory unless `finishSwap` needs it. What cannot be removed is left
  *  to the next run, so that it neither fails a complete backup nor hides the cause of a failed one. */
 async function cleanUp(directory: string, unlock: () => Promise<void>): Promise<void> {
   const { work, draft, old } = workPaths(directory)
   const released = join(work, 'released')
   const isCleared = attempt(() => {
-    if (isExchanging(directory)) return
+    if (isSwapping(directory)) return
     for (const path of [old, draft, released]) removeTree(path)
     // The lock is renamed now, and deleted after its release. A network file system cannot remove a directory with an
     // open file, and deleting it later under its own name could delete a lock that another run has taken by then.
@@ -134,7 +134,7 @@ function attempt(action: () => void): boolean {
 }
 
 /** Swaps the complete draft into place. If it is interrupted before its last rename, it can safely be run again. */
-async function exchange(directory: string, { files, database }: Contents): Promise<void> {
+async function swap(directory: string, { files, database }: Contents): Promise<void> {
   const { draft, old } = workPaths(directory)
   const wanted = [...Object.keys(files).map(entryOf), ...(database ? ['database'] : [])]
   const outdated = entryNames.filter((name) => !wanted.includes(name) || exists(join(draft, name)))

@@ -5,7 +5,7 @@ import { isDamage, type KnownPeer, PeerFile } from '../../storage/index.ts'
 import { exists, replaceFileSync } from '../../storage/whole-file.ts'
 import { quietly } from '../../../util/quietly.ts'
 import { accountsOfHome } from '../accounts-file.ts'
-import { closesAccounts, isClosedGenesis } from '../closed.ts'
+import { refusesAnonymousWrites, isClosedGenesis } from '../closed.ts'
 import { defaultConfig, type Settings } from '../config.ts'
 import { configFileText } from '../config-file.ts'
 import { recordGuards } from '../guards.ts'
@@ -49,7 +49,7 @@ export async function writePublicFiles(home: string, settings: Settings, directo
  *  accounts. They go into guards.yaml, because the target home may keep its own config.yaml. Undefined if none are
  *  needed: anyone may read from this node, or the chain id already marks the network as closed. */
 function guardsOfCopy(home: string, settings: Settings): Partial<NodeConfig> | undefined {
-  if (closesAccounts(settings.config))
+  if (refusesAnonymousWrites(settings.config))
     return isClosedGenesis(homePaths(home).genesis) ? undefined : { closed: 'on' }
   // If the accounts file is lost or invalid, assume that it restricted reading.
   const isPublic = quietly(() => !restrictsReading(accountsOfHome(home, settings) ?? {}))

@@ -53,7 +53,7 @@ import {
   settingNames,
   verifiedContents,
 } from './contents.ts'
-import { finishExchange } from './destination.ts'
+import { finishSwap } from './destination.ts'
 import { peersIn } from './public-files.ts'
 import { type Restoring, requireAllFiles, restoreDatabase } from './restore-database.ts'
 import { beginRestore, endRestore } from './unfinished-restore.ts'
@@ -93,7 +93,7 @@ function removeDownload({ directory, home }: Options): void {
 
 async function restoreFrom(options: Options): Promise<Restored> {
   const { directory, home } = options
-  await finishExchange(directory)
+  await finishSwap(directory)
   const contents = await verifiedContents(directory)
   const genesis = readGenesisFile(homePaths(directory).genesis)
   const owner = nextOwnerOf(home, contents.source?.owner)

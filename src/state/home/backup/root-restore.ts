@@ -10,7 +10,7 @@ import { homePaths } from '../home-paths.ts'
 import {
   canInterfere,
   claimDirectory,
-  closedAbove,
+  inaccessibleParentOf,
   give,
   isSharedAccountsFile,
   nextOwnerOf,
@@ -23,7 +23,7 @@ import { canReplacePath } from '../root-paths.ts'
 import { listeners, type RunTask, withTasks } from '../owner-process.ts'
 import { isThere, readFile } from '../text.ts'
 import { type Contents, contentsIn, contentsName, incomplete, verifiedContents } from './contents.ts'
-import { finishExchange, workName } from './destination.ts'
+import { finishSwap, workName } from './destination.ts'
 import {
   giveHome,
   lockHome,
@@ -77,15 +77,16 @@ async function restoreForOwner(options: Options): Promise<Restored> {
   const owner = present ?? (isRoot ? nextOwnerOf(home, formerOwnerIn(directory)) : undefined)
   if (owner === undefined || !isRoot) return restore(options)
   claimDirectory(home, owner)
-  const isHomeOpen = canInterfere(home, owner)
-  const isBackupOpen = canInterfere(directory, owner)
-  if (!isHomeOpen && !isBackupOpen && !canReplacePath(homePaths(home).database, owner))
+  const canRedirectHome = canInterfere(home, owner)
+  const canRedirectBackup = canInterfere(directory, owner)
+  if (!canRedirectHome && !canRedirectBackup && !canReplacePath(homePaths(home).database, owner))
     return restore(options)
   const release = restrictRoot(owner, [directory, home])
   try {
-    if (!isBackupOpen) await finishExchange(directory)
-    if (present === undefined && !isHomeOpen) await handOver(options, owner)
-    const isReadable = canReplacePath(join(directory, contentsName), owner) && !closedAbove(directory, owner)
+    if (!canRedirectBackup) await finishSwap(directory)
+    if (present === undefined && !canRedirectHome) await handOver(options, owner)
+    const isReadable =
+      canReplacePath(join(directory, contentsName), owner) && !inaccessibleParentOf(directory, owner)
     const restored = await withTasks({ owner, tasks, url: import.meta.url, onProgress }, (runTask) =>
       isReadable ? runTask('restore', directory, home) : sendAndRestore(options, runTask),
     )

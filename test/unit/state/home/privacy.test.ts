@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { homePaths } from '../../../../src/state/home/home-paths.ts'
-import { closeHome } from '../../../../src/state/home/privacy.ts'
+import { makeHomePrivate } from '../../../../src/state/home/privacy.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../../src/state/home/testnet.ts'
 import { refuses, succeeds } from '../../../support/backups.ts'
 import { tempDir } from '../../../support/scope.ts'
@@ -33,10 +33,10 @@ test('keys and init close a home that existed before, and a start also closes it
   await succeeds('init', '--home', home, '--genesis', homePaths(source?.home ?? '').genesis)
   assert.deepEqual([keyed, home].map(modeOf), [0o700, 0o700])
   symlinkSync(disk, join(home, 'database'))
-  closeHome(home)
+  makeHomePrivate(home)
   assert.equal(modeOf(disk), 0o700)
   const shared = aFolder(join(folder, 'tmp'), 0o1777)
-  closeHome(shared)
+  makeHomePrivate(shared)
   assert.equal(modeOf(shared), 0o1777)
 })
 

@@ -7,7 +7,7 @@ import {
   expiryOfBatch,
 } from '../../../../../src/cli/commands/import/expiries.ts'
 import type { Chain, Position } from '../../../../../src/cli/commands/import/ports.ts'
-import { type Anchor, RowDigest, type State } from '../../../../../src/cli/commands/import/state.ts'
+import { type BlockRef, RowDigest, type State } from '../../../../../src/cli/commands/import/state.ts'
 import { timestampOf } from '../../../../../src/cli/commands/import/nonces.ts'
 import { transfer } from '../../../../../src/cli/commands/import/transfer.ts'
 import type { OutgoingMessage } from '../../../../../src/client/index.ts'
@@ -76,19 +76,19 @@ class Model implements Chain {
   }
 
   /** A node may be behind. */
-  async latest(known: Anchor): Promise<Anchor> {
+  async latest(known: BlockRef): Promise<BlockRef> {
     await this.requireBlock(known)
     const lag = this.#random.chance(this.risk) ? this.#random.below(9_000) : 0
     return this.blockAt(Math.max(known.height, this.height - lag))
   }
 
-  async blockAt(height: number): Promise<Anchor> {
+  async blockAt(height: number): Promise<BlockRef> {
     this.#step()
     assert(height <= this.height)
     return { height, id: this.history }
   }
 
-  async requireBlock({ id }: Anchor): Promise<void> {
+  async requireBlock({ id }: BlockRef): Promise<void> {
     if (id !== this.history) throw new Error('rolled back')
   }
 

@@ -172,7 +172,7 @@ test('a permissioned node that denies nobody follows f + 1 voting power, but not
       access.update()
       return access.isDenied(b)
     }
-    assert.deepEqual([isDeniedAfter(a), isDeniedAfter(d), access.denials.missed], [false, expected, []])
+    assert.deepEqual([isDeniedAfter(a), isDeniedAfter(d), access.denials.notAdopted], [false, expected, []])
   }
 })
 

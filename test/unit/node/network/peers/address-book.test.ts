@@ -136,7 +136,7 @@ test('keeps sure addresses whatever others claim, and few of either', () => {
   for (let port = 100; port < 150; port++) book.learn(c, [address(port)], 'pex')
   assert.equal(book.addressesOf(c).length, 5)
   assert.equal(book.addressesOf(c)[0], address(1))
-  assert.deepEqual(book.sure(), [{ peer: c, addresses: [address(1)] }])
+  assert.deepEqual(book.reliable(), [{ peer: c, addresses: [address(1)] }])
 })
 
 test('takes no address of oneself, of another peer, or that nobody can dial', () => {

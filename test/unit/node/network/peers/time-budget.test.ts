@@ -107,7 +107,7 @@ test('a node that depends on untrusted peers for the chain gives them most of it
   const { clock, budget, connect, flood } = aNode({ isIndependent: false })
   const share = (await flood([connect('sentry', 40)], 10_000)) / clock.ms
   assert.ok(share > 0.75, `${share}`)
-  budget.startPiece('sentry' as PeerId)
+  budget.startChunk('sentry' as PeerId)
   clock.ms += 1_000
   assert.equal(budget.isOverrunning('sentry' as PeerId), false)
 })
@@ -115,7 +115,7 @@ test('a node that depends on untrusted peers for the chain gives them most of it
 test('a piece overruns after 100 ms', () => {
   const { clock, budget } = aNode()
   const [peer, other] = ['peer', 'other'] as [PeerId, PeerId]
-  const end = budget.startPiece(peer)
+  const end = budget.startChunk(peer)
   clock.ms += 100
   assert.equal(budget.isOverrunning(peer), false)
   clock.ms += 1

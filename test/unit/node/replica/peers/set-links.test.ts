@@ -4,7 +4,7 @@ import type { Input } from '../../../../../src/core/consensus/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../../../../../src/core/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../../src/node/network/frames/verify.ts'
 import { SetLinks } from '../../../../../src/node/replica/peers/set-links.ts'
-import { Anchor } from '../../../../../src/node/replica/sync/anchor.ts'
+import { AnchorFetcher } from '../../../../../src/node/replica/sync/anchor.ts'
 import { ownIds, readOwnFacts } from '../../../../../src/node/replica/sync/own-chain.ts'
 import { ChainTrust } from '../../../../../src/node/replica/trust/chain-trust.ts'
 import { ValidatorSets } from '../../../../../src/node/replica/validator-sets.ts'
@@ -59,7 +59,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     transport,
     trust,
     sets,
-    anchor: new Anchor({ trust, transport }),
+    anchor: new AnchorFetcher({ trust, transport }),
     head,
     inputs: { add: (...more) => inputs.push(...more) },
     clock,

@@ -5,7 +5,7 @@ import { networkOf } from '../../../../../src/node/check/check-chain.ts'
 import { sha256Hex } from '../../../../../src/core/crypto/native/index.ts'
 import { encodeCertificate, encodeHeader } from '../../../../../src/core/codec/index.ts'
 import { withDisk } from '../../../../../src/node/replica/index.ts'
-import { Anchor } from '../../../../../src/node/replica/sync/anchor.ts'
+import { AnchorFetcher } from '../../../../../src/node/replica/sync/anchor.ts'
 import { createBlockRepair } from '../../../../../src/node/replica/sync/block-repair.ts'
 import { ownIds, readOwnFacts, readServedFacts } from '../../../../../src/node/replica/sync/own-chain.ts'
 import { PeerSource } from '../../../../../src/node/replica/sync/peer-source.ts'
@@ -230,7 +230,7 @@ test('a rebuild that has lost the block of its checkpoint serves nothing until i
       checkpoint,
       own: await readServedFacts(genesis, store, oldBlocks),
     })
-    const anchor = new Anchor({ trust, transport, source })
+    const anchor = new AnchorFetcher({ trust, transport, source })
     assert.equal(anchor.isTied, false)
     // State sync asks for its base in this way.
     const outcome = await anchor.idAt(5).then(() => '', String)
@@ -346,7 +346,7 @@ async function aLongChain(top: number) {
   }
   const { genesis, state } = chain
   const anchorOf = ({ own, checkpoint }) =>
-    new Anchor({
+    new AnchorFetcher({
       trust: new ChainTrust({
         genesis,
         own,
