@@ -18,11 +18,8 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { bundle } from './bundle.mjs'
-import { commonJsOf } from './commonjs.mjs'
-import { declarationsOf } from './declarations.mjs'
-import { readManifest } from './manifest.mjs'
-import { createNotices } from './notices.mjs'
+import { compile, writeFiles } from './compile.mjs'
+import { readManifest, shippedManifest } from './manifest.mjs'
 import { builtMain, currentNode, root, toolPath } from './paths.mjs'
 
 const sources = join(root, 'src')
@@ -37,19 +34,10 @@ const settings = [
   'package-lock.json',
   'scripts/bundle.mjs',
   'scripts/commonjs.mjs',
+  'scripts/compile.mjs',
+  'scripts/declarations.mjs',
   'scripts/manifest.mjs',
   'scripts/notices.mjs',
-]
-/** Entries that programs import. */
-const entries = [
-  'index.d.ts',
-  'client/index.d.ts',
-  'client/ethereum/index.d.ts',
-  'client/consumer/index.d.ts',
-  'proofs/index.d.ts',
-  'client/sealed/index.d.ts',
-  'client/testing/index.d.ts',
-  'client/tls/index.d.ts',
 ]
 
 /** Whether dist/ matches the sources. */
@@ -88,21 +76,18 @@ export async function build() {
     process.exit(1)
   }
   const own = filesIn(sources).filter((path) => path.endsWith('.ts') && !path.startsWith(page))
-  const [program, explorer] = [await bundle(own, { from: sources, to: output }), bundlePage()]
-  const library = entries.map((name) => join(sources, name.replace(/\.d\.ts$/, '.ts')))
-  const commonJs = await commonJsOf(library, { from: sources, to: output })
+  const explorer = bundlePage()
   const files = [
-    ...program.files,
-    ...commonJs.files,
+    ...(await compile(shippedManifest(), {
+      sources: own,
+      declarations,
+      otherInputs: explorer.inputs,
+      to: output,
+    })),
     ...explorer.files,
-    ...createNotices([...program.inputs, ...commonJs.inputs, ...explorer.inputs], { to: output }),
-    ...declarationsOf(entries, { from: declarations, to: output }),
   ]
   rmSync(declarations, { recursive: true })
-  for (const { path, text } of files) {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, text)
-  }
+  writeFiles(files)
   removeOthers([...files.map(({ path }) => path), ...copyAssets()])
   chmodSync(builtMain, 0o755)
   linkCommand()

@@ -1,8 +1,7 @@
 // Compiles src/ to dist/. Each source file stays a file, and the packages that it imports are bundled into shared chunks, so
 // that installing `diseq` brings some thirty packages instead of 240. manifest.mjs lists the packages that stay external.
 import { createRequire } from 'node:module'
-import { basename } from 'node:path'
-import { unbundled } from './manifest.mjs'
+import { basename, join } from 'node:path'
 import { root } from './paths.mjs'
 
 const shelf = 'bundled'
@@ -10,8 +9,9 @@ const shelf = 'bundled'
 const requireLine =
   "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);\n"
 
-/** @param sources paths of all files of ours. @returns the files to write, and the paths of all inputs. */
-export async function bundle(sources, { from, to }) {
+/** @param sources paths of our files, including all that they import. @param external names of the packages not to bundle.
+ *  @returns the files to write, and the paths of all inputs. */
+export async function bundle(sources, { from, to, external }) {
   const { build } = createRequire(import.meta.url)('esbuild')
   const { outputFiles, metafile } = await build({
     entryPoints: sources,
@@ -24,7 +24,7 @@ export async function bundle(sources, { from, to }) {
     platform: 'node',
     target: 'node26',
     chunkNames: `${shelf}/[hash]`,
-    external: unbundled,
+    external,
     plugins: [{ name: 'own files', setup: (own) => keepOwnFiles(own, from) }],
     metafile: true,
     write: false,
@@ -41,6 +41,25 @@ export async function bundle(sources, { from, to }) {
     return { path, text: text.replace(new RegExp(`^import "[./]*${shelf}/${name}";\\n`, 'm'), '') }
   })
   return { files, inputs: Object.keys(metafile.inputs) }
+}
+
+/** The paths of these source files, and of all of ours that they import, directly or indirectly. */
+export async function withImports(sources) {
+  const { build } = createRequire(import.meta.url)('esbuild')
+  const { metafile } = await build({
+    entryPoints: sources,
+    outdir: 'unused',
+    absWorkingDir: root,
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    metafile: true,
+    write: false,
+    logLevel: 'warning',
+  })
+  return Object.keys(metafile.inputs).map((path) => join(root, path))
 }
 
 /** V8 keeps each source in memory, at two bytes per character if any is not ASCII. esbuild escapes those in strings, but not

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { root } from './paths.mjs'
+import { npmCommand, root } from './paths.mjs'
 import { Progress } from './progress.mjs'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
@@ -14,12 +14,14 @@ export async function installWhatIsMissing() {
   if (isInstalled()) return
   const wanted = neededFiles()
   console.error(`Installing ${wanted.length} packages with npm ci (first run only; takes a minute or two) …`)
-  const args = ['ci', '--loglevel=error', '--no-audit', '--no-fund', '--no-progress']
-  const npmScript = process.env.npm_execpath
-  const stdio = ['ignore', 'pipe', 'pipe']
-  const npm = npmScript?.endsWith('.js')
-    ? spawn(process.execPath, [npmScript, ...args], { cwd: root, stdio })
-    : spawn('npm', args, { cwd: root, stdio, shell: process.platform === 'win32' })
+  const { command, args, shell } = npmCommand([
+    'ci',
+    '--loglevel=error',
+    '--no-audit',
+    '--no-fund',
+    '--no-progress',
+  ])
+  const npm = spawn(command, args, { cwd: root, stdio: ['ignore', 'pipe', 'pipe'], shell })
   const progress = new Progress(process.stderr)
   for (const output of [npm.stdout, npm.stderr])
     output.on('data', (text) => {

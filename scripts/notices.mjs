@@ -1,7 +1,7 @@
 // Licence texts and a CycloneDX SBOM for the third-party code in dist/, which scanners cannot find in node_modules.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readManifest, unbundled } from './manifest.mjs'
+import { readManifest } from './manifest.mjs'
 import { root } from './paths.mjs'
 
 /** Tells the text of a licence from a file that only links to one. */
@@ -10,16 +10,17 @@ const grant =
 /** Standard texts in scripts/licenses, for packages that ship none. */
 const standardLicences = ['Apache-2.0', 'MIT']
 
-/** @param inputs paths of all files that were bundled, relative to the root. @returns the files to write below `to`. */
-export function createNotices(inputs, { to }) {
+/** @param inputs paths of all files that were bundled, relative to the root. @param manifest of the package that ships them.
+ *  @returns the files to write below `to`. */
+export function createNotices(inputs, { manifest, to }) {
   const bundled = readPackages(
     inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []),
   )
-  const installed = unbundled.map((name) => `node_modules/${name}`)
+  const installed = Object.keys(manifest.dependencies ?? {}).map((name) => `node_modules/${name}`)
   const all = readPackages([...bundled.map(({ folder }) => folder), ...installed])
   return [
     { path: join(to, 'bundled', 'LICENSES.txt'), text: formatLicences(bundled) },
-    { path: join(to, 'sbom.cdx.json'), text: `${JSON.stringify(createSbom(all), null, 2)}\n` },
+    { path: join(to, 'sbom.cdx.json'), text: `${JSON.stringify(createSbom(manifest, all), null, 2)}\n` },
   ]
 }
 
@@ -56,33 +57,34 @@ function formatLicences(packages) {
 }
 
 /** Has no timestamp or serial number, so that builds are reproducible. */
-function createSbom(packages) {
+function createSbom(manifest, packages) {
   // DISEQ is in no registry, where its name may belong to another package.
-  const application = createComponent(readManifest(), 'application', 'generic')
+  const own = createComponent(manifest, manifest.bin ? 'application' : 'library', 'generic')
   const components = [
     ...packages.map((each) => createComponent(each, 'library', 'npm')),
-    ...nativeLibraries().map((each) => createComponent(each, 'library', 'generic')),
+    ...packages.flatMap(nativeLibrariesIn).map((each) => createComponent(each, 'library', 'generic')),
   ]
   return {
     bomFormat: 'CycloneDX',
     specVersion: '1.5',
     version: 1,
-    metadata: { component: application },
+    metadata: { component: own },
     components,
-    dependencies: [{ ref: application.purl, dependsOn: components.map(({ purl }) => purl) }],
+    dependencies: [{ ref: own.purl, dependsOn: components.map(({ purl }) => purl) }],
   }
 }
 
-/** The C and C++ libraries in the prebuilt binaries of `level` and `sodium-native`. */
-function nativeLibraries() {
-  const read = (path) => readFileSync(join(root, 'node_modules', path), 'latin1')
-  const [, leveldb] = read('classic-level/deps/leveldb/leveldb.gyp').match(/"ldbversion": "([\d.]+)"/)
-  const [, sodiumCommit] = read('sodium-native/CMakeLists.txt').match(/libsodium#(\w+)/)
+/** The C and C++ libraries in a package's prebuilt binaries. */
+function nativeLibrariesIn({ name, folder }) {
+  const find = (path, pattern) => readFileSync(join(root, folder, path), 'latin1').match(pattern)[1]
+  if (name === 'sodium-native')
+    return [{ name: 'libsodium', version: find('CMakeLists.txt', /libsodium#(\w+)/), license: 'ISC' }]
+  if (name !== 'classic-level') return []
+  const version = find('deps/leveldb/leveldb.gyp', /"ldbversion": "([\d.]+)"/)
   return [
-    { name: 'leveldb', version: leveldb, license: 'BSD-3-Clause' },
+    { name: 'leveldb', version, license: 'BSD-3-Clause' },
     // Its copy in classic-level states no reliable version.
     { name: 'snappy', license: 'BSD-3-Clause' },
-    { name: 'libsodium', version: sodiumCommit, license: 'ISC' },
   ]
 }
 

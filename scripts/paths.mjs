@@ -16,3 +16,11 @@ export function currentNode() {
 export function toolPath(...parts) {
   return join(root, 'node_modules', ...parts)
 }
+
+/** How to run npm with these arguments: the npm that started this script, or else the one on the `PATH`. */
+export function npmCommand(args) {
+  const script = process.env.npm_execpath
+  return script?.endsWith('.js')
+    ? { command: process.execPath, args: [script, ...args], shell: false }
+    : { command: 'npm', args, shell: process.platform === 'win32' }
+}

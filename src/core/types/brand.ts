@@ -1,9 +1,8 @@
 // Branded types, for values that share a representation but must not be mixed, such as block ids and batch ids.
 
-declare const brand: unique symbol
-
-/** A `T` branded with `N`. The brand exists only at compile time. */
-export type Brand<T, N extends string> = T & { readonly [brand]: { readonly [K in N]: true } }
+/** A `T` branded with `N`. The brand exists only at compile time. Its key is a string, because a unique symbol would differ
+ *  between two copies of these types: a `Trust` from `diseq/testing` would not fit `connect` from `diseq-client`. */
+export type Brand<T, N extends string> = T & { readonly '~diseq': { readonly [K in N]: true } }
 
 /** A value whose signatures, proofs and limits have been verified. Created only by `node/network/frames/verify.ts` (from
  *  bytes) and the core (a certificate from verified votes). */

@@ -10,7 +10,7 @@ export interface Platform {
   readonly scripts: readonly string[]
 }
 
-const inYarnProject = `cp -r *.js require "$OUT" && cd "$OUT" && echo '{"type":"module"}' > package.json && yarn add "diseq@file:$TARBALL"`
+const inYarnProject = `cp -r *.js require "$OUT" && cd "$OUT" && echo '{"type":"module"}' > package.json && yarn add "diseq@file:$TARBALL" "diseq-client@file:$CLIENT_TARBALL" "$SODIUM"`
 
 export const platforms: readonly Platform[] = [
   {
