@@ -2,7 +2,7 @@
 // transaction, so the program may be killed at any moment and started again.
 //
 // npx node examples/replicate.ts --namespace counter --database counter.sqlite
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { parseArgs } from 'node:util'
 import { type ConsumedItem, connect } from 'diseq'
 
@@ -25,7 +25,7 @@ const diseq = await connect({
   tokenFile: process.env.DISEQ_TOKEN_FILE || undefined,
 })
 
-const database = new DatabaseSync(values.database, { timeout: 5_000 })
+const database = new Database(values.database, { timeout: 5_000 })
 database.exec(`
   PRAGMA journal_mode = WAL;
   CREATE TABLE IF NOT EXISTS messages (number INTEGER PRIMARY KEY, height INTEGER, id TEXT, sender TEXT, content BLOB);

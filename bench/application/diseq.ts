@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { fileURLToPath } from 'node:url'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { genesisToJson } from '../../src/core/codec/index.ts'
@@ -58,7 +58,7 @@ export async function startDiseq(options: {
       },
       async replicate(namespace, onMessage) {
         using folder = mkdtempDisposableSync(join(tmpdir(), 'diseq-bench-'))
-        using db = new DatabaseSync(join(folder.path, 'replica.sqlite'))
+        using db = new Database(join(folder.path, 'replica.sqlite'))
         db.exec('PRAGMA journal_mode = WAL')
         await using diseq = await library.connect({ nodes, trust })
         await using replica = library.replicate(diseq, db, {

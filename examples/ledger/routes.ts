@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { DatabaseSync } from 'node:sqlite'
+import type { Database } from 'node:sqlite'
 import { buffer } from 'node:stream/consumers'
 import type { ClientError, Replica } from 'diseq'
 
@@ -10,7 +10,7 @@ const statusOfCode: Record<string, number> = { 'key-conflict': 422 }
 
 async function respond(
   replica: Replica<string>,
-  db: DatabaseSync,
+  db: Database,
   http: IncomingMessage,
 ): Promise<[status: number, text: string]> {
   const { pathname, searchParams: query } = new URL(http.url ?? '/', 'http://localhost')
@@ -35,7 +35,7 @@ async function respond(
   ]
 }
 
-export async function serve(replica: Replica<string>, db: DatabaseSync, port: number): Promise<void> {
+export async function serve(replica: Replica<string>, db: Database, port: number): Promise<void> {
   const server = createServer(async (http, response) => {
     const [status, text] = await respond(replica, db, http).catch(
       ({ code, status, message }: ClientError) =>

@@ -1,13 +1,13 @@
 // The ledger's rules: a deterministic function of the state and one message. rules.py has the same ones.
 import { readFileSync } from 'node:fs'
-import type { DatabaseSync } from 'node:sqlite'
+import type { Database } from 'node:sqlite'
 import { digestTables, type Entry } from 'diseq'
 
 export const namespaces = ['ledger/members', 'ledger/payments/*']
 const schema = readFileSync(new URL('schema.sql', import.meta.url), 'utf8')
 
 /** Every company starts with the same first member: a public key and a name. */
-export function init(db: DatabaseSync): void {
+export function init(db: Database): void {
   db.exec(schema)
   db.prepare('INSERT INTO members VALUES (?, ?)').run(
     ...readFileSync('founder.txt', 'utf8').trim().split(/\s+/),
@@ -15,12 +15,12 @@ export function init(db: DatabaseSync): void {
 }
 
 /** A member's request keys hold across its signing keys. */
-export function owner(db: DatabaseSync, sender: string): string | undefined {
+export function owner(db: Database, sender: string): string | undefined {
   return db.prepare('SELECT name FROM members WHERE key = ?').get(sender)?.name?.toString()
 }
 
 /** Applies a message and returns its outcome. Anyone can send any bytes, so no message may make it throw. */
-export function apply(db: DatabaseSync, { namespace, sender, content }: Entry): string {
+export function apply(db: Database, { namespace, sender, content }: Entry): string {
   const member = owner(db, sender ?? '')
   if (member === undefined) return 'not a member'
   // Latin-1 decodes any bytes, and the same way in every language.
@@ -36,7 +36,7 @@ export function apply(db: DatabaseSync, { namespace, sender, content }: Entry): 
 }
 
 /** A motion passes once more than half of the current members have voted for it. */
-function vote(db: DatabaseSync, voter: string, motion: string): string {
+function vote(db: Database, voter: string, motion: string): string {
   db.prepare('INSERT OR IGNORE INTO votes VALUES (?, ?)').run(motion, voter)
   const members = db.prepare('SELECT DISTINCT name FROM members').all()
   const votes = db.prepare('SELECT 1 FROM votes WHERE motion = ? AND name IN (SELECT name FROM members)')
@@ -50,7 +50,7 @@ function vote(db: DatabaseSync, voter: string, motion: string): string {
 }
 
 function pay(
-  db: DatabaseSync,
+  db: Database,
   payer: string,
   { currency, payee, amount }: { currency: string; payee: string; amount: number },
 ): string {
@@ -68,6 +68,6 @@ function pay(
 }
 
 /** Version 2 of the rules has raised it. The earlier limit stays, because a rebuild applies the earlier payments again. */
-function creditLimit(db: DatabaseSync): number {
+function creditLimit(db: Database): number {
   return Number(db.prepare('SELECT version FROM diseq_rules').get()?.version) >= 2 ? 5_000 : 1_000
 }

@@ -1,6 +1,6 @@
 // One company's replica of the ledger (docs/guides/replicated-application.md). It signs with COMPANY.key, and stores in
 // COMPANY.sqlite.
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { parseArgs } from 'node:util'
 import { connect, replicate } from 'diseq'
 import { serve } from './routes.ts'
@@ -18,7 +18,7 @@ const options = {
 const { company, genesis, node, port, rules, 'token-file': tokenFile } = parseArgs({ options }).values
 
 const diseq = await connect({ nodes: node, genesisFile: genesis, tokenFile, keyFile: `${company}.key` })
-const db = new DatabaseSync(`${company}.sqlite`)
+const db = new Database(`${company}.sqlite`)
 const replica = replicate(diseq, db, { namespaces, init, apply, owner, version: Number(rules) })
 await replica.caughtUp()
 await serve(replica, db, Number(port))

@@ -1,7 +1,7 @@
 // The rules of a private namespace, and how a member writes to it. group.py has the same ones.
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DatabaseSync } from 'node:sqlite'
+import type { Database } from 'node:sqlite'
 import { readJson, type Entry, type Replica, ReplicaError } from 'diseq'
 import { decrypt, encrypt, type GroupKey, groupKey } from './cipher.ts'
 
@@ -16,7 +16,7 @@ function keysIn(folder: string): Map<string, GroupKey> {
 }
 
 /** @param members their public keys. */
-export function init(db: DatabaseSync, members: readonly string[]): void {
+export function init(db: Database, members: readonly string[]): void {
   db.exec('CREATE TABLE members (sender TEXT PRIMARY KEY, confirmed TEXT) STRICT')
   db.exec('CREATE TABLE keys (number INTEGER PRIMARY KEY, id TEXT UNIQUE) STRICT')
   db.exec('CREATE TABLE notes (number INTEGER PRIMARY KEY, sender TEXT, note TEXT) STRICT')
@@ -31,7 +31,7 @@ export class Group {
     this.#folder = folder
   }
 
-  apply(db: DatabaseSync, { sender, content }: Entry): string {
+  apply(db: Database, { sender, content }: Entry): string {
     if (sender === undefined || !db.prepare('SELECT 1 FROM members WHERE sender = ?').get(sender))
       return 'not a member'
     // Latin-1 decodes any bytes, and the same way in every language.
@@ -58,11 +58,7 @@ export class Group {
 
   /** A retry after a rotation conflicts with the first request, until it is encrypted with that request's key. */
   async submit(
-    {
-      replica,
-      db,
-      sender,
-    }: { readonly replica: Replica; readonly db: DatabaseSync; readonly sender: string },
+    { replica, db, sender }: { readonly replica: Replica; readonly db: Database; readonly sender: string },
     request: string,
     note: string,
   ): Promise<unknown> {
@@ -81,7 +77,7 @@ export class Group {
 }
 
 /** A key comes into force once it is the last that every member has confirmed, so nobody can lock another out. */
-function confirm(db: DatabaseSync, sender: string, id: string): string {
+function confirm(db: Database, sender: string, id: string): string {
   if (keyIds(db).includes(id)) return 'used before'
   db.prepare('UPDATE members SET confirmed = ? WHERE sender = ?').run(id, sender)
   if (db.prepare('SELECT 1 FROM members WHERE confirmed IS NOT ?').get(id)) return 'confirmed'
@@ -90,7 +86,7 @@ function confirm(db: DatabaseSync, sender: string, id: string): string {
 }
 
 /** The key in force comes first. */
-function keyIds(db: DatabaseSync): string[] {
+function keyIds(db: Database): string[] {
   const rows = db.prepare('SELECT id FROM keys ORDER BY number DESC').all()
   return rows.map(({ id }) => String(id))
 }

@@ -2,7 +2,7 @@
 // COMPANY.secrets, and stores in COMPANY-private.sqlite, or in the file of --db.
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { parseArgs } from 'node:util'
 import { connect, replicate, senderOfKey } from 'diseq'
 import { groupKey } from './cipher.ts'
@@ -32,7 +32,7 @@ const diseq = await connect({
   sender,
 })
 const group = new Group(`${company}.secrets`)
-const db = new DatabaseSync(values.db ?? `${company}-private.sqlite`)
+const db = new Database(values.db ?? `${company}-private.sqlite`)
 const replica = replicate(diseq, db, {
   namespaces: [namespace],
   from: Number(values.from),

@@ -1,7 +1,7 @@
 // Exactly once, on real nodes: the SQLite example is killed at random while nodes freeze, restart and prune.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
 import { homePaths } from '../../src/state/home/home.ts'
@@ -80,7 +80,7 @@ test('a replica in SQLite has every message once, although it is killed while no
   const replica = replicate('--until', last)
   assert.equal(await replica.ended, 0, replica.output)
 
-  const database = new DatabaseSync(operators.path('replica.sqlite'))
+  const database = new Database(operators.path('replica.sqlite'))
   const rows = database.prepare('SELECT number, height, id, content FROM messages ORDER BY number').all()
   database.close()
   const expected = await Array.fromAsync(new Client({ nodes: [archive.url] }).read(namespace, { to: last }))

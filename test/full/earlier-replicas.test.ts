@@ -21,7 +21,8 @@ const schema = JSON.stringify([
   "CREATE VIEW today AS SELECT * FROM orders WHERE day = date('now')",
 ])
 
-/** Each program submits an order per key. An order's outcome is its number. */
+/** Each program submits an order per key. An order's outcome is its number. `DatabaseSync` is the deprecated name that
+ *  earlier programs use. */
 const programs = {
   typescript: (build: string) => [
     process.execPath,

@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { join, resolve } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { apply, namespaces, owner } from '../../examples/ledger/rules.ts'
@@ -82,7 +82,7 @@ async function aLedger(t: TestContext) {
   const get = async (name: string, path: string) =>
     (await (await fetch(`${await urlOf(name)}/${path}`)).text()).trim()
   const compare = async (name: string, other: string) => get(name, `compare?with=${await urlOf(other)}`)
-  const open = (name: string) => new DatabaseSync(join(folder, `${name}.sqlite`), { timeout: 5_000 })
+  const open = (name: string) => new Database(join(folder, `${name}.sqlite`), { timeout: 5_000 })
   const rowsOf = (name: string, table: string) => {
     using db = open(name)
     return db.prepare(`SELECT * FROM ${table} ORDER BY 1, 2`).all()

@@ -45,13 +45,13 @@ const replicas = {
     process.execPath,
     '--input-type=module',
     '-e',
-    `import { DatabaseSync } from 'node:sqlite'
+    `import { Database } from 'node:sqlite'
 import { connect, replicate } from ${JSON.stringify(pathToFileURL(join(build, 'src/index.ts')))}
 const [node, genesisFile, namespace] = process.argv.slice(1)
 const diseq = await connect({ nodes: [node], genesisFile })
 const apply = (_, entry) => [Object.keys(entry), Array.from(entry.content), entry.text, entry.json]
 for (const strict of [true, undefined]) {
-  const replica = replicate(diseq, new DatabaseSync(':memory:'), { namespaces: [namespace], apply, owner: (_, sender) => sender, strict })
+  const replica = replicate(diseq, new Database(':memory:'), { namespaces: [namespace], apply, owner: (_, sender) => sender, strict })
   await replica.caughtUp()
   console.log(replica.status.number, replica.status.digest)
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { test } from 'node:test'
 import { encrypt, groupKey } from '../../../examples/private/cipher.ts'
 import { Group, init, namespace } from '../../../examples/private/group.ts'
@@ -53,7 +53,7 @@ function aFolder(t) {
 }
 
 function applyAll(folder) {
-  using db = new DatabaseSync(':memory:')
+  using db = new Database(':memory:')
   init(db, ['acme', 'bolt'])
   const group = new Group(folder)
   return messages.map(([sender, text]) => group.apply(db, { sender, content: Buffer.from(text) }))

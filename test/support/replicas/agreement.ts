@@ -1,7 +1,7 @@
 // Sends seeded random messages through a real node, and compares the databases that several runtimes build from them.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import type { TestContext } from 'node:test'
 import { connect, type MessageInput, senderOfSeed } from '../../../src/index.ts'
 import { startNetwork } from '../../../src/client/testing/index.ts'
@@ -76,7 +76,7 @@ export async function assertAgreement(
       const args = [join(import.meta.dirname, program), String(nodes[0]), genesisFile, file, String(height)]
       const { code, err } = await runProgram(t, interpreter, driver ? [...args, driver] : args, { env })
       assert.equal(code, 0, err)
-      using db = new DatabaseSync(file, { readBigInts: true })
+      using db = new Database(file, { readBigInts: true })
       const tables = ['diseq_outcomes', 'messages', 'leaves', 'orders'].map((name) =>
         db.prepare(`SELECT * FROM ${name}`).all(),
       )

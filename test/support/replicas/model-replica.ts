@@ -1,6 +1,6 @@
 // A replica on a model log, whose rules append each message's text to a table.
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import type { TestContext } from 'node:test'
 import type { Entry } from '../../../src/client/connect/index.ts'
 import { type ReplicateOptions, replicate } from '../../../src/client/sqlite/index.ts'
@@ -8,9 +8,9 @@ import { ModelLog } from '../model-log.ts'
 import { defer, tempDir } from '../scope.ts'
 import { waitFor } from '../wait.ts'
 
-export type Options = Partial<ReplicateOptions<DatabaseSync, unknown>> & { sender?: string }
+export type Options = Partial<ReplicateOptions<Database, unknown>> & { sender?: string }
 
-export function append(db: DatabaseSync, { text }: Entry): unknown {
+export function append(db: Database, { text }: Entry): unknown {
   db.prepare('INSERT INTO lines VALUES (?)').run(text)
   return { text, count: Number(db.prepare('SELECT count(*) AS n FROM lines').get()?.n) }
 }
@@ -23,7 +23,7 @@ export function start(
   file = ':memory:',
   { sender, ...options }: Options = {},
 ) {
-  const db = new DatabaseSync(file)
+  const db = new Database(file)
   defer(t, () => db.close())
   const replica = replicate(log.connect(sender), db, {
     namespaces: ['app'],

@@ -1,6 +1,6 @@
 // A replica that stores and quotes all of each message. replica.py is the same program.
 import { createRequire } from 'node:module'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { connect, digestTables, replicate } from 'diseq'
 import rules from './rules.json' with { type: 'json' }
 
@@ -26,8 +26,8 @@ function apply(db, { number, namespace, sender, text, content, json }) {
   return [...results, run('cancel', number)]
 }
 
-const Database = driver ? createRequire(import.meta.url)(driver) : DatabaseSync
-const [diseq, db] = [await connect({ nodes: [node], genesisFile }), new Database(file)]
+const Driver = driver ? createRequire(import.meta.url)(driver) : Database
+const [diseq, db] = [await connect({ nodes: [node], genesisFile }), new Driver(file)]
 const options = { init: (db) => db.exec(rules.schema.join(';')), apply, owner: (_, sender) => sender }
 await replicate(diseq, db, { ...options, namespaces: ['app'], to: Number(changeHeight) }).join()
 const replica = replicate(diseq, db, {

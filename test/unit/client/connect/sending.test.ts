@@ -2,7 +2,7 @@
 // the rules that all clients share.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -291,7 +291,7 @@ test('a send that waits for a key has its limits, and close names it', async () 
 
 test('a send follows an earlier submit, which close lets finish', async () => {
   const { diseq, texts, finalize } = await aNetwork(undefined, { sender: senderOfSeed(new Uint8Array(32)) })
-  using db = new DatabaseSync(':memory:')
+  using db = new Database(':memory:')
   const replica = replicate(diseq, db, {
     namespaces: ['log'],
     apply: (_, { text }) => text,

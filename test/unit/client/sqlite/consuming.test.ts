@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import { connect } from '../../../../src/client/connect/index.ts'
 import { replicate } from '../../../../src/client/sqlite/index.ts'
@@ -31,7 +31,7 @@ async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':
     pollMs: 5,
     onFailure: () => undefined,
   })
-  const db = new DatabaseSync(file)
+  const db = new Database(file)
   defer(t, () => db.close())
   const replica = replicate(diseq, db, {
     namespaces: ['log'],
@@ -172,7 +172,7 @@ function earlierFile(t: TestContext, release: string): string {
 
 test('an earlier database with a deferred foreign key is refused before it is migrated', async (t) => {
   const file = earlierFile(t, '0.6.0')
-  using db = new DatabaseSync(file)
+  using db = new Database(file)
   db.exec('CREATE TABLE late (a PRIMARY KEY REFERENCES late DEFERRABLE INITIALLY DEFERRED)')
   const nodes = { 'http://a': new ChainNode(await logChain()) }
   await assert.rejects(start(t, nodes, file, { strict: true }), /late has a deferred foreign key/)

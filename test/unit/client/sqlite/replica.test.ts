@@ -1,7 +1,7 @@
 // `replicate` on a model log. test/full/ledger.test.ts has real nodes, kills and Python.
 import assert from 'node:assert/strict'
 import { existsSync, statSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { test } from 'node:test'
 import type { Entry } from '../../../../src/client/connect/index.ts'
 import { type Digest, digestTables, replicate } from '../../../../src/client/sqlite/index.ts'
@@ -33,14 +33,14 @@ test('a replica shows its lag, catches up, and resumes with the same digest as o
 })
 
 test('a replica gives its connection a journal that can roll back', async (t) => {
-  const apply = (db: DatabaseSync) => db.exec('SAVEPOINT s; DELETE FROM lines; ROLLBACK TO s; RELEASE s')
+  const apply = (db: Database) => db.exec('SAVEPOINT s; DELETE FROM lines; ROLLBACK TO s; RELEASE s')
   for (const [file, mode, expected] of [
     [aFile(t), 'off', 'wal'],
     [aFile(t), 'memory', 'wal'],
     [aFile(t), 'delete', 'wal'],
     [':memory:', 'off', 'memory'],
   ] as const) {
-    using db = new DatabaseSync(file, { defensive: false } as object)
+    using db = new Database(file, { defensive: false } as object)
     db.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE lines (text TEXT) STRICT`)
     db.exec("INSERT INTO lines VALUES ('kept')")
     await using replica = replicate(logOf('a').connect(), db, {
@@ -85,7 +85,7 @@ for (const [name, fail] of Object.entries(failures))
   test(`a replica stops just before a message for which apply ${name}, and resumes there`, async (t) => {
     const errors = silence(t)
     const [log, file] = [logOf('a', 'b bad c'), aFile(t)]
-    const apply = (db: DatabaseSync, entry: Entry) => {
+    const apply = (db: Database, entry: Entry) => {
       const outcome = append(db, entry)
       return entry.text === 'bad' ? fail() : outcome
     }
@@ -117,7 +117,7 @@ test('the error says so if apply has ended the transaction before it threw', asy
 })
 
 test('a connection that returns rows as arrays is refused before it is changed', () => {
-  using db = new DatabaseSync(':memory:', { returnArrays: true } as object)
+  using db = new Database(':memory:', { returnArrays: true } as object)
   assert.throws(
     () => replicate(logOf().connect(), db, { namespaces: ['app'], apply: append, owner }),
     /returnArrays/,
@@ -129,7 +129,7 @@ for (const statement of ['COMMIT', 'ROLLBACK', 'ROLLBACK; BEGIN'])
   test(`a database is not used again after a ${statement} in apply`, async (t) => {
     silence(t)
     const [log, file] = [logOf('a b'), aFile(t)]
-    const apply = (db: DatabaseSync, entry: Entry) => db.exec(statement) ?? append(db, entry)
+    const apply = (db: Database, entry: Entry) => db.exec(statement) ?? append(db, entry)
     await assert.rejects(
       start(t, log, file, { apply }).replica.caughtUp(),
       // The last rollback of a page erases the traces of the others.
@@ -156,10 +156,10 @@ test('a replica waits for an open iterator of better-sqlite3', async (t) => {
 // The other writer is on the same thread, so a statement that waited for it would hang the test.
 test('pruning waits for another writer without blocking the thread, and close waits for it', async (t) => {
   const file = aFile(t)
-  const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
+  const open = () => new Database(file, { timeout: 2 ** 31 - 1 })
   const { replica } = start(t, logOf('a', 'b'), file, { open })
   await replica.caughtUp()
-  using holder = new DatabaseSync(file)
+  using holder = new Database(file)
   holder.exec('BEGIN IMMEDIATE')
   const pruning = replica.prune(new Date())
   holder.exec('COMMIT')
@@ -264,18 +264,18 @@ test('replicas with equal outcomes are equal only if their tables are, and say i
   assert.equal(await resultWith({}), 'equal')
   assert.equal(await resultWith({ tables: undefined }), 'same-outcomes')
   await assert.rejects(resultWith({ tables: 'none' }), TypeError)
-  using writer = new DatabaseSync(file)
+  using writer = new Database(file)
   writer.exec("UPDATE lines SET text = 'c' WHERE text = 'b'")
   assert.equal(await resultWith({}), 'tables-differ')
   assert.deepEqual(Object.keys(own.replica.digest(1)), ['number', 'digest'])
 })
 
 test('replicas with equal rows are not equal if their counters differ, or the versions of their rules', async (t) => {
-  const init = (db: DatabaseSync) => db.exec('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
-  const apply = (db: DatabaseSync) => db.exec('INSERT INTO lines DEFAULT VALUES; DELETE FROM lines')
+  const init = (db: Database) => db.exec('CREATE TABLE lines (id INTEGER PRIMARY KEY AUTOINCREMENT)')
+  const apply = (db: Database) => db.exec('INSERT INTO lines DEFAULT VALUES; DELETE FROM lines')
   const log = logOf('a')
-  const twice = (db: DatabaseSync) => apply(db) ?? apply(db)
-  const raising = (db: DatabaseSync) => apply(db) ?? db.exec('UPDATE diseq_rules SET version = 2')
+  const twice = (db: Database) => apply(db) ?? apply(db)
+  const raising = (db: Database) => apply(db) ?? db.exec('UPDATE diseq_rules SET version = 2')
   const all = [{}, {}, { apply: twice }, { strict: true }, { apply: raising, version: 2 }].map((options) =>
     start(t, log, ':memory:', { init, apply, ...options }),
   )
@@ -293,10 +293,10 @@ test('replicas with equal rows are not equal if their counters differ, or the ve
 
 test('a replica waits for another writer without blocking the thread, and does not look current meanwhile', async (t) => {
   const [log, file] = [logOf('a'), aFile(t)]
-  const exec = t.mock.method(DatabaseSync.prototype, 'exec').mock
-  const open = () => new DatabaseSync(file, { timeout: 2 ** 31 - 1 })
+  const exec = t.mock.method(Database.prototype, 'exec').mock
+  const open = () => new Database(file, { timeout: 2 ** 31 - 1 })
   const { replica, submit } = start(t, log, file, { open })
-  using db = new DatabaseSync(file)
+  using db = new Database(file)
   await replica.caughtUp()
   assert.equal(replica.status.lag, 0)
   exec.resetCalls()
@@ -339,7 +339,7 @@ test("the program's connection is read-only until the last replica that runs on 
 })
 
 test('a connection that was read-only stays so, and one that the program has closed is left alone', async (t) => {
-  const db = new DatabaseSync(aFile(t))
+  const db = new Database(aFile(t))
   const run = () => replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => null, owner })
   db.exec('PRAGMA query_only = ON')
   await run().close()
@@ -351,7 +351,7 @@ test('a connection that was read-only stays so, and one that the program has clo
 })
 
 test('an ArrayBuffer is bound as a BLOB', async (t) => {
-  const apply = (db: DatabaseSync) =>
+  const apply = (db: Database) =>
     [new Uint8Array([7]).buffer, new ArrayBuffer(0)].map(
       (buffer) => db.prepare('SELECT quote(?) AS text').get(buffer as never)?.text,
     )
@@ -361,7 +361,7 @@ test('an ArrayBuffer is bound as a BLOB', async (t) => {
 test("rules that use the program's connection are refused, unless open returns it", async (t) => {
   silence(t)
   for (const sql of ["SELECT 1 FROM lines WHERE text = 'none'", "INSERT INTO lines VALUES ('outer')"]) {
-    using db = new DatabaseSync(aFile(t))
+    using db = new Database(aFile(t))
     db.exec('CREATE TABLE lines (text TEXT)')
     const statement = db.prepare(sql)
     const rule = () => void statement.all()
@@ -378,19 +378,19 @@ test("rules that use the program's connection are refused, unless open returns i
 
 test('a connection with its own functions or integer type needs the option open', async (t) => {
   const withFunction = (file: string) => {
-    const db = new DatabaseSync(file)
+    const db = new Database(file)
     db.function('answer', () => 42)
     return db
   }
-  const withBigInts = (file: string) => new DatabaseSync(file, { readBigInts: true })
+  const withBigInts = (file: string) => new Database(file, { readBigInts: true })
   for (const [connect, sql, message, expected] of [
     [withFunction, 'SELECT answer() AS value', /the function answer, .* option open/, 'number'],
     [withBigInts, 'SELECT 1 AS value', /as bigint, .* option open/, 'bigint'],
   ] as const) {
     const file = aFile(t)
     using db = connect(file)
-    const apply = (db: DatabaseSync) => typeof db.prepare(sql).get()?.value
-    const run = (open?: () => DatabaseSync) =>
+    const apply = (db: Database) => typeof db.prepare(sql).get()?.value
+    const run = (open?: () => Database) =>
       replicate(logOf().connect(), db, { namespaces: ['app'], apply, owner: () => 'acme', open })
     assert.throws(() => run(), { code: 'bad-database', message })
     assert.throws(() => run(() => connect(aFile(t))), /^TypeError: open: expected a connection to the file/)
@@ -401,7 +401,7 @@ test('a connection with its own functions or integer type needs the option open'
 
 test('a replica leaves an empty WAL after each page, and none once every connection is closed', async (t) => {
   const file = aFile(t)
-  const db = new DatabaseSync(file)
+  const db = new Database(file)
   const replica = replicate(logOf('a').connect(), db, { namespaces: ['app'], apply: () => 1, owner })
   await replica.caughtUp()
   assert.equal(statSync(`${file}-wal`).size, 0)
@@ -417,7 +417,7 @@ test('a replica recovers from a failure at any of its statements, and applies a 
   // The countdown stays positive once a run has fewer statements than that.
   for (let countdown = 0; countdown <= 0; failedCount++) {
     const log = logOf('a b', 'c')
-    using db = new DatabaseSync(':memory:')
+    using db = new Database(':memory:')
     countdown = failedCount + 1
     const step = <T>(run: () => T) => (--countdown === 0 ? assert.fail('disk full') : run())
     const failing = {

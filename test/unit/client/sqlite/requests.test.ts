@@ -1,6 +1,6 @@
 // Request keys in the log, and versions of the rules, on a model log.
 import assert from 'node:assert/strict'
-import type { DatabaseSync } from 'node:sqlite'
+import type { Database } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import type { Entry } from '../../../../src/client/connect/index.ts'
 import { ClientError } from '../../../../src/client/index.ts'
@@ -99,7 +99,7 @@ test("a signing key that was rejected before its admission gets its owner's outc
 
 test("a request that admits its own sender holds across that owner's signing keys", async (t) => {
   const log = logOf()
-  const owner = (db: DatabaseSync) => (db.prepare('SELECT 1 FROM lines').get() ? 'acme' : null)
+  const owner = (db: Database) => (db.prepare('SELECT 1 FROM lines').get() ? 'acme' : null)
   const [old, rotated] = ['a', 'b'].map((sender) => start(t, log, ':memory:', { sender, owner }))
   assert.deepEqual(await old.submit('open', 'k'), await rotated.submit('open', 'k'))
 })
@@ -173,7 +173,7 @@ test('a replica that knows requests needs the option owner, which must return a 
 
 /** A message that is a number sets the version. */
 function versioned(t: TestContext, log: ModelLog, file: string, options: Options) {
-  const apply = (db: DatabaseSync, entry: Entry) => {
+  const apply = (db: Database, entry: Entry) => {
     if (/^\d$/.test(entry.text)) db.prepare('UPDATE diseq_rules SET version = ?').run(Number(entry.text))
     return append(db, entry)
   }
@@ -197,7 +197,7 @@ test('a replica stops before a version that it does not know, and an upgraded on
 })
 
 test('a replica starts only at a version that it knows', (t) => {
-  const init = (db: DatabaseSync) => db.exec('UPDATE diseq_rules SET version = 2')
+  const init = (db: Database) => db.exec('UPDATE diseq_rules SET version = 2')
   assert.throws(() => start(t, logOf(), ':memory:', { init }), { code: 'outdated' })
   start(t, logOf(), ':memory:', { init, version: 2 })
 })

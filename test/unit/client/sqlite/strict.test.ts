@@ -1,7 +1,7 @@
 // The means for replicas to agree: the JSON reader, the connection's settings and functions, and the digest of tables.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { Database } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import { type Entry, readJson } from '../../../../src/client/connect/index.ts'
 import { digestTables, type ReplicateOptions, replicate } from '../../../../src/client/sqlite/index.ts'
@@ -13,15 +13,15 @@ import tables from '../../../vectors/replica-tables.json' with { type: 'json' }
 
 const owner = (_: unknown, sender: string) => sender
 
-function open(t: TestContext, script = '', file = ':memory:'): DatabaseSync {
-  const db = new DatabaseSync(file)
+function open(t: TestContext, script = '', file = ':memory:'): Database {
+  const db = new Database(file)
   defer(t, () => db.close())
   db.exec(script)
   return db
 }
 
 /** Applies one block of three messages, and resolves to the first outcome. */
-async function run(db: DatabaseSync, options: Partial<ReplicateOptions<DatabaseSync, unknown>> = {}) {
+async function run(db: Database, options: Partial<ReplicateOptions<Database, unknown>> = {}) {
   const log = new ModelLog()
   log.add({ namespace: 'app\0', data: 'a\0' }, 'b', 'c')
   await using replica = replicate(log.connect(), db, {
@@ -36,7 +36,7 @@ async function run(db: DatabaseSync, options: Partial<ReplicateOptions<DatabaseS
 
 const atSecond =
   (sql: string) =>
-  (db: DatabaseSync, { number }: Entry) =>
+  (db: Database, { number }: Entry) =>
     number === 2 && db.exec(sql)
 
 test('readJson gives the values of the vectors, and null for anything else', () => {
@@ -67,8 +67,7 @@ test("a replica resets each of SQLite's flags, unless it is known to change no r
     writable_schema`.split(/\s+/)
   // These are not flags, or they make a replica fail.
   const skipped = /_(version|count|limit|check|timeout)$|^query_only$/
-  const flagOf = (db: DatabaseSync, name: string) =>
-    Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0]
+  const flagOf = (db: Database, name: string) => Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0]
   const reference = open(t)
   await run(reference)
   const flags = reference
@@ -99,7 +98,7 @@ test('a replica takes LIKE in an index, and resets its case sensitivity', async 
 })
 
 test('a replica binds values as Python does, and replaces NUL in text', async (t) => {
-  const apply = (db: DatabaseSync, { text, namespace }: Entry) =>
+  const apply = (db: Database, { text, namespace }: Entry) =>
     [15, 1.5, true, undefined, new Uint8Array(), text, namespace].map(
       (value) => db.prepare("SELECT quote(:value) || ' ' || typeof(?) AS found").get({ value }, value)?.found,
     )
@@ -121,8 +120,8 @@ test("the connection of open binds as the rules' argument does, unless old logs 
     [true, 19.5],
   ] as const) {
     const file = join(tempDir(t), 'app.sqlite')
-    const own = new DatabaseSync(file)
-    const prepare = (db: DatabaseSync) => db.prepare('SELECT ? / 100 AS euros')
+    const own = new Database(file)
+    const prepare = (db: Database) => db.prepare('SELECT ? / 100 AS euros')
     const earlier = prepare(own)
     const apply = () => [earlier, prepare(own)].map((each) => each.get(1_950)?.euros)
     const db = open(t, '', file)
@@ -132,8 +131,8 @@ test("the connection of open binds as the rules' argument does, unless old logs 
 })
 
 test('a write that the rules prepare again is as new, whatever they did with the earlier one', async (t) => {
-  const init = (db: DatabaseSync) => db.exec('CREATE TABLE t (a)')
-  const apply = (db: DatabaseSync, { number }: Entry) => {
+  const init = (db: Database) => db.exec('CREATE TABLE t (a)')
+  const apply = (db: Database, { number }: Entry) => {
     if (number > 1) return null
     const insert = () => db.prepare('INSERT INTO t VALUES (?) RETURNING typeof(a) AS type')
     const [plain, big, closed] = [insert(), insert(), insert()]
@@ -151,13 +150,13 @@ test('a write that the rules prepare again is as new, whatever they did with the
 
 test('a replica refuses a tag store, which binds integers as REAL', async (t) => {
   t.mock.method(console, 'error', () => undefined)
-  const apply = (db: DatabaseSync) => db.createTagStore().get`SELECT ${1_950} / 100 AS euros`
+  const apply = (db: Database) => db.createTagStore().get`SELECT ${1_950} / 100 AS euros`
   await assert.rejects(run(open(t), { apply }), /tag store .* use prepare/)
 })
 
 test('a transaction that apply replaces with another stops the replica', async (t) => {
   t.mock.method(console, 'error', () => undefined)
-  const commitThenRollBack = (db: DatabaseSync, { number }: Entry) =>
+  const commitThenRollBack = (db: Database, { number }: Entry) =>
     db.exec(`${number === 2 ? 'ROLLBACK' : 'COMMIT'}; BEGIN`)
   for (const options of [
     { apply: atSecond('ROLLBACK; BEGIN') },
@@ -172,8 +171,7 @@ test('a transaction that apply replaces with another stops the replica', async (
 
 test('a rollback to the savepoint of an earlier message stops the replica', async (t) => {
   t.mock.method(console, 'error', () => undefined)
-  const apply = (db: DatabaseSync, { number }: Entry) =>
-    db.exec(number === 1 ? 'SAVEPOINT s' : 'ROLLBACK TO s')
+  const apply = (db: Database, { number }: Entry) => db.exec(number === 1 ? 'SAVEPOINT s' : 'ROLLBACK TO s')
   const db = open(t)
   await assert.rejects(run(db, { apply }), /must not commit or roll back/)
   await assert.rejects(run(db), /rebuild it/)
@@ -202,7 +200,7 @@ test("a replica's own connection refuses the same statements, even if the next m
   t.mock.method(console, 'error', () => undefined)
   for (const { script, undo } of tables.statements.filter((each) => 'undo' in each)) {
     const db = open(t, '', join(tempDir(t), 'app.sqlite'))
-    const apply = (db: DatabaseSync, { number }: Entry) =>
+    const apply = (db: Database, { number }: Entry) =>
       number > 1 && db.prepare(number === 2 ? script : undo).run().changes
     await assert.rejects(run(db, { apply }), { code: 'apply-failed', message: /message 2 / }, script)
     await run(db)
@@ -211,7 +209,7 @@ test("a replica's own connection refuses the same statements, even if the next m
 
 test('time functions give the values and types of the built-in ones', async (t) => {
   const query = `SELECT ${tables.times.map((call) => `quote(${call})`).join(" || ' ' || ")} AS found`
-  const apply = (db: DatabaseSync) => db.prepare(query).get()?.found
+  const apply = (db: Database) => db.prepare(query).get()?.found
   assert.equal(await run(open(t), { apply }), apply(open(t)))
 })
 
@@ -219,8 +217,8 @@ test('the last rowid, the count of changes and a full-text table do not depend o
   const digests = new Set<string>()
   for (const isRestarted of [false, true]) {
     const [log, file] = [new ModelLog(), join(tempDir(t), 'app.sqlite')]
-    const init = (db: DatabaseSync) => db.exec('CREATE VIRTUAL TABLE goods USING fts5(name)')
-    const apply = (db: DatabaseSync, { text }: Entry) => {
+    const init = (db: Database) => db.exec('CREATE VIRTUAL TABLE goods USING fts5(name)')
+    const apply = (db: Database, { text }: Entry) => {
       const found = db.prepare('SELECT last_insert_rowid() AS id, changes() AS count').get()
       db.prepare('INSERT INTO goods VALUES (?)').run(text)
       return [found, digestTables(db)]
@@ -244,7 +242,7 @@ test('the last rowid, the count of changes and a full-text table do not depend o
 
 test('VACUUM renumbers no row, whenever its table was created, renamed or lost its index', async (t) => {
   const db = open(t, 'CREATE TABLE earlier (text)')
-  const init = (db: DatabaseSync) =>
+  const init = (db: Database) =>
     db.exec('CREATE TABLE "a ""b" (text); CREATE TABLE indexed (text); CREATE INDEX own ON indexed (text)')
   const tables = ['earlier', 'renamed', '"a ""b"', 'indexed']
   const steps = [
@@ -261,7 +259,7 @@ test('VACUUM renumbers no row, whenever its table was created, renamed or lost i
 })
 
 test('a replica turns on foreign keys', async (t) => {
-  const apply = (db: DatabaseSync) => db.prepare('PRAGMA foreign_keys').get()?.foreign_keys
+  const apply = (db: Database) => db.prepare('PRAGMA foreign_keys').get()?.foreign_keys
   assert.equal(await run(open(t, 'PRAGMA foreign_keys = OFF'), { apply }), 1)
 })
 
