@@ -79,7 +79,7 @@ class Progress:
     time: int
     cursor: Cursor = field(repr=False)
     lag: int | None = field(default=None, kw_only=True, compare=False)
-    """How many later blocks the node reports; 0 once the consumer has caught up. Older nodes give None until then."""
+    """How many later blocks the node reports; 0 once the consumer has caught up. None if a proxy has hidden that."""
 
 
 # Not a `type` statement, because `isinstance(value, Item)` would then raise TypeError.

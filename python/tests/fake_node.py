@@ -82,9 +82,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         node, body = self.server, json.loads(self.rfile.read(int(self.headers['content-length'])))
-        if 'proofs' in self.path:
-            return self.respond(404, {'type': 'urn:diseq:problem:not-found', 'reasonCode': 'no-such-route'})
-        if 'states' in self.path:
+        if 'states' in self.path or 'proofs' in self.path:
             wait_ms = int(self.path.partition('waitMs=')[2])
             node.lookups.append((body['ids'], wait_ms))
             if wait_ms and not node.final.issuperset(body['ids']):

@@ -206,10 +206,9 @@ class Http(unittest.TestCase):
         url = self.serve(lambda _: (200, {f'x-{number}': 'a' for number in range(1_000)}, {}))
         self.assertRaises(diseq.UnavailableError, Client(url).get, '/v1/status')
 
-    def test_an_unknown_route_is_recognized_by_its_field_or_its_words(self) -> None:
-        for fields in {'reasonCode': 'no-such-route'}, {'detail': 'There is no such route'}:
-            url = self.serve(lambda _, fields=fields: (404, {}, {'type': 'urn:diseq:problem:not-found', **fields}))
-            self.assertRaisesRegex(diseq.UnavailableError, 'has no route', Client(url).get, '/v1/status')
+    def test_an_unknown_route_is_recognized_by_its_reason_code(self) -> None:
+        url = self.serve(lambda _: (404, {}, {'type': 'urn:diseq:problem:not-found', 'reasonCode': 'no-such-route'}))
+        self.assertRaisesRegex(diseq.UnavailableError, 'has no route', Client(url).get, '/v1/status')
 
     def test_an_error_that_is_rebuilt_from_its_text_calls_no_message_withdrawn(self) -> None:
         with self.assertRaises(diseq.RefusedError) as caught:

@@ -2,8 +2,8 @@
 sign it again, or neither (protocol N9). src/client/consumer/delivery.ts has the same rules."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Collection, Generator, Iterable, Sequence
-from contextlib import aclosing, contextmanager
+from collections.abc import AsyncGenerator, Callable, Collection, Sequence
+from contextlib import aclosing
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal, NamedTuple
@@ -55,24 +55,17 @@ class Search:
         self.found: dict[str, Position] = {}
         self.is_pruned = False
 
-    def read(self, consume: Callable[[], Iterable[Item]], check: Callable[[], object]) -> bool:
-        """Returns whether the blocks may have one of the messages. `check` is called between items, and may raise."""
-        with self._noting_pruned():
-            for item in consume():
-                if self._ends_at(item):
-                    return bool(self.found)
-                check()
-            raise aborted()
-        return True
-
-    async def read_async(self, consume: Callable[[], Items]) -> bool:
-        with self._noting_pruned():
+    async def read(self, consume: Callable[[], Items]) -> None:
+        try:
             async with aclosing(consume()) as items:
                 async for item in items:
                     if self._ends_at(item):
-                        return bool(self.found)
+                        return
             raise aborted()
-        return True
+        except Error as error:
+            if error.code != 'pruned':
+                raise
+            self.is_pruned = True
 
     def _ends_at(self, item: Item) -> bool:
         if isinstance(item, Progress):
@@ -80,15 +73,6 @@ class Search:
         if item.id in self._ids:
             self.found[item.id] = Position(item.height, item.index, item.id)
         return len(self.found) == len(self._ids)
-
-    @contextmanager
-    def _noting_pruned(self) -> Generator[None]:
-        try:
-            yield
-        except Error as error:
-            if error.code != 'pruned':
-                raise
-            self.is_pruned = True
 
 
 async def check_deliveries(
@@ -115,7 +99,7 @@ async def check_deliveries(
         ids = {each.id for each in shared}
         search = Search(ids, last)
         if first <= last:
-            await search.read_async(partial(consume, namespace, first=first, last=last))
+            await search.read(partial(consume, namespace, first=first, last=last))
         if search.is_pruned:
             # The nodes may still have the blocks of a later window.
             ids = {each.id for each in shared if each.expires_at == expires_at}

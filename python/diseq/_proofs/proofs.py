@@ -34,9 +34,9 @@ class Proofs:
 
     async def of_message(self, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
         """The proof, and the position that it proves."""
-        return await self._until_caught_up(lambda node: self.at_node(node, message_id, position))
+        return await self._until_caught_up(lambda node: self._at_node(node, message_id, position))
 
-    async def at_node(self, node: Node, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
+    async def _at_node(self, node: Node, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
         query: dict[str, object] = {'sets': 'true'}
         expected: dict[str, object] = {'id': message_id}
         if position:

@@ -12,7 +12,7 @@ import time
 from collections import OrderedDict
 from typing import Any, NamedTuple
 
-from .._errors import DeniedError, RefusedError, VerificationError, busy, checking
+from .._errors import RefusedError, VerificationError, busy, checking
 from .._messages import MAX_REQUEST_BYTES
 from .._proofs.positions import Verifier
 from .._transport.failover import Failover
@@ -103,8 +103,6 @@ class Anchor:
             why = f'lacks final block {self.height}: it lags, or the chain was rolled back'
             raise busy(node.url, why, 'behind')
         self.advance(height, block_id)
-        if self.verifier and 'diseq-settled' not in response.headers:
-            await self._require_read_right(link)
         return link
 
     async def height_of(self, link: Link) -> int:
@@ -136,19 +134,6 @@ class Anchor:
             refusal = VerificationError(f'{url} {why}', code='other-chain', node=url)
             refusal._is_permanent = True
             raise refusal
-
-    async def _require_read_right(self, link: Link) -> None:
-        """The proofs of release 0.9.0 contain the messages. A node that gives none must get no message, because any
-        node can claim to be of that release (CL11)."""
-        node, request = link.node, Request('account', node_id=link.identity, is_urgent=True)
-        response = await self._failover.respond(node, request)
-        # A proxy may hide the account. The proofs then show whether the node serves them.
-        if response.status not in (401, 403, 404) and node.body_of(request, response).get('read') == 'none':
-            why = 'proves messages only to accounts that may read them'
-            remedy = 'upgrade it to 0.10.0, or give the account "read: own"'
-            denial = DeniedError(f'{node.url} {why}: {remedy}', code='forbidden', node=node.url, status=403)
-            denial._is_permanent = True
-            raise denial
 
     async def _ask(self, link: Link, path: str, query: dict[str, int]) -> dict[str, Any]:
         request = Request(path, query, node_id=link.identity, is_urgent=True)

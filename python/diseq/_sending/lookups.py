@@ -1,7 +1,6 @@
 """Asks a node for the states of messages, such as `pending` or `final`. With a genesis file, a proven lookup reports a
 message as `final` only after verifying its proof."""
 
-import asyncio
 import math
 import time
 from collections.abc import Sequence
@@ -9,14 +8,11 @@ from dataclasses import replace
 from typing import Any
 
 from .._errors import RefusedError, VerificationError, checking
-from .._messages import MAX_REQUEST_MESSAGES, Position
+from .._messages import MAX_REQUEST_MESSAGES
 from .._proofs.positions import Header
-from .._proofs.proofs import Proofs
 from .._transport.failover import Failover, is_invalid
 from .._transport.node import Node, Request, identity_of
-from .._verifier.encodings import decode_header
 from .._verifier.responses import Response
-from .._verifier.strict_json import base64_of
 from .link import Anchor, Link
 from .queue import Queue
 
@@ -27,15 +23,10 @@ type States = dict[str, dict[str, Any]]
 # but whose proof did not fit into the response.
 OPEN_STATES = ('unknown', 'pending', 'unproven')
 
-# A node of release 0.9.0 proves one message per request: this many in one lookup, and this many at a time.
-_MAX_SINGLE_PROOFS, _CONCURRENT_PROOFS = 100, 16
-_LACKS_ROUTE_SECONDS = 60
-
 
 class Lookups:
-    def __init__(self, failover: Failover, queue: Queue, anchor: Anchor, proofs: Proofs | None) -> None:
-        self._failover, self._queue, self._anchor, self._proofs = failover, queue, anchor, proofs
-        self._lacks_route_until: dict[Node, float] = {}
+    def __init__(self, failover: Failover, queue: Queue, anchor: Anchor) -> None:
+        self._failover, self._queue, self._anchor = failover, queue, anchor
 
     async def at_link(self, link: Link, ids: Sequence[str], *, is_proven: bool = False) -> States:
         template = Request('messages/states', node_id=link.identity, is_urgent=True)
@@ -48,21 +39,17 @@ class Lookups:
 
     async def _ask(self, node: Node, template: Request, ids: Sequence[str], until: float, is_proven: bool) -> States:
         found: States = {}
+        needs_proofs = is_proven and self._anchor.verifier is not None
+        template = replace(template, path='messages/proofs') if needs_proofs else template
         for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
             part = list(ids[at : at + MAX_REQUEST_MESSAGES])
             query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
             request = replace(template, query=query, body={'ids': part})
-            found |= await self._ask_once(node, request, part, self._proofs if is_proven else None)
+            found |= await self._ask_once(node, request, part, needs_proofs)
         return found
 
-    async def _ask_once(self, node: Node, request: Request, ids: list[str], proofs: Proofs | None) -> States:
-        has_route = proofs is not None and time.monotonic() >= self._lacks_route_until.get(node, -math.inf)
-        response = await self._failover.respond(
-            node, replace(request, path='messages/proofs') if has_route else request
-        )
-        if has_route and response.status in (404, 405):
-            self._lacks_route_until[node] = time.monotonic() + _LACKS_ROUTE_SECONDS
-            return await self._ask_once(node, request, ids, proofs)
+    async def _ask_once(self, node: Node, request: Request, ids: list[str], needs_proofs: bool) -> States:
+        response = await self._failover.respond(node, request)
         body = _body_of(node, request, response)
         states = body.get('messages')
         if not isinstance(states, list) or [_id_of_state(each) for each in states] != ids:
@@ -71,8 +58,8 @@ class Lookups:
         link, headers = self._queue.link, list[Header]()
         link = link if link and (link.node, link.identity) == (node, identity_of(response)) else None
         try:
-            if proofs and final:
-                headers = await (self._verify(node, body, final) if has_route else _prove_each(proofs, node, final))
+            if needs_proofs and final:
+                headers = await self._verify(node, body, final)
         except VerificationError:
             if link:
                 link.progress_at = -math.inf
@@ -83,7 +70,7 @@ class Lookups:
             self._anchor.note_watermark(link, response)
             for header in headers:
                 self._anchor.advance(header['height'], header['id'].hex())
-            if self._proofs is None and final:
+            if self._anchor.verifier is None and final:
                 self._anchor.advance(max(each['height'] for each in final), None)
         return {each['id']: each for each in states}
 
@@ -114,27 +101,6 @@ def _body_of(node: Node, request: Request, response: Response) -> dict[str, Any]
         if is_invalid(error):
             raise node.bad_reply(f'refuses a lookup with HTTP {error.status}') from error
         raise
-
-
-async def _prove_each(proofs: Proofs, node: Node, final: list[dict[str, Any]]) -> list[Header]:
-    for each in final[_MAX_SINGLE_PROOFS:]:
-        each['state'] = 'unproven'
-    positions = [Position(each['height'], each['index'], each['id']) for each in final[:_MAX_SINGLE_PROOFS]]
-    headers: list[Header] = []
-    for at in range(0, len(positions), _CONCURRENT_PROOFS):
-        asks = (proofs.at_node(node, each.id, each) for each in positions[at : at + _CONCURRENT_PROOFS])
-        for result in await asyncio.gather(*asks, return_exceptions=True):
-            if isinstance(result, BaseException):
-                if isinstance(result, RefusedError) and (result.status == 404 or is_invalid(result)):
-                    raise _unproven(node)
-                raise result
-            headers.append(decode_header(base64_of(result[0]['header'])))
-    return headers
-
-
-def _unproven(node: Node) -> VerificationError:
-    why = 'cannot prove a message that it reports as final'
-    return VerificationError(f'{node.url} {why}', code='not-in-sequence', node=node.url)
 
 
 def _id_of_state(state: object) -> object:

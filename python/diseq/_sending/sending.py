@@ -33,7 +33,7 @@ class Sending:
     def __init__(self, failover: Failover, proofs: Proofs | None, queue: Queue, anchor: Anchor | None) -> None:
         self.queue, self.calls, self._failover = queue, Calls(failover.url_awaited_by), failover
         self.anchor = anchor or Anchor(failover, Verifier(failover, proofs.trust) if proofs else None)
-        lookups = Lookups(failover, queue, self.anchor, proofs)
+        lookups = Lookups(failover, queue, self.anchor)
         self._writer = Writer(failover, queue, self.anchor, lookups)
         self._waits = Waits(failover, queue, self.anchor, lookups)
         self.turns = Turns()

@@ -139,7 +139,7 @@ class Node(VerifierNode):
             'authorization': self.authorization,
             'diseq-node': request.node_id,
             'diseq-request': request.id,
-            # A node of another chain refuses a POST at once, instead of storing or holding it. Release 0.4.0 does not.
+            # A node of another chain refuses a POST at once, instead of storing or holding it.
             'diseq-genesis-hash': body and genesis_hash,
         }
         target = quote(f'{self._path}/v1/{request.path}', safe='/%?&=:+*')
