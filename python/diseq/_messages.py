@@ -6,6 +6,7 @@ import inspect
 import json
 import re
 import struct
+from binascii import b2a_base64
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -23,6 +24,7 @@ ENVELOPE_BYTES = 111
 
 type _Data = str | bytes | bytearray | memoryview
 _ABSENT = sentinel('_ABSENT')
+_quote = json.JSONEncoder(ensure_ascii=False).encode
 
 
 @dataclass(frozen=True, init=False)
@@ -75,7 +77,7 @@ class Message:
 
     def to_text(self) -> str:
         """One line of JSON with all fields and the id, to store. TypeScript's `messageFromText` reads it too."""
-        return json.dumps({'id': self.id, **to_json(self)}, separators=(',', ':'), ensure_ascii=False)
+        return f'{{"id":"{self.id}",{to_json(self).removeprefix("{")}'
 
     @staticmethod
     def from_text(text: str | Mapping[str, Any]) -> Message:
@@ -111,7 +113,8 @@ class Position:
 
 
 def _bytes_of(data: object) -> bytes:
-    if isinstance(data, bytes | bytearray | memoryview):
+    # A tuple, because a union would be built anew for each message.
+    if isinstance(data, (bytes, bytearray, memoryview)):
         # The caller may reuse its buffer.
         return bytes(data)
     if not isinstance(data, str):
@@ -132,7 +135,7 @@ def require_namespace(namespace: object) -> None:
 def _require_integer(name: str, value: object, *, bits: int) -> None:
     if not isinstance(value, int) or isinstance(value, bool):
         raise TypeError(f'{name}: expected int, got {type(value).__name__}')
-    if not 0 <= value < 2**bits:
+    if not 0 <= value < 1 << bits:
         raise ValueError(f'{name}: expected an integer from 0 to 2**{bits} - 1, got {value}')
 
 
@@ -154,15 +157,20 @@ def encode(message: Message) -> bytes:
     return struct.pack('>BI', flags, message.timestamp) + optional + struct.pack('>I', len(message.data)) + message.data
 
 
-def to_json(message: Message) -> dict[str, object]:
-    fields: dict[str, object] = {'data': base64.b64encode(message.data).decode()}
+def to_json(message: Message) -> str:
+    """As the API takes it. `json.dumps` of a dict is slower, because it scans the base64 for escapes."""
+    text = f'{{"data":"{b2a_base64(message.data, newline=False).decode()}"'
     if message.namespace is not None:
-        fields['namespace'] = message.namespace
+        text += f',"namespace":{_quote(message.namespace)}'
     if message.timestamp:
-        fields['timestamp'] = message.timestamp
+        text += f',"timestamp":{message.timestamp:d}'
     if message.expires_at is not None:
-        fields['expiresAt'] = message.expires_at
-    return fields
+        text += f',"expiresAt":{message.expires_at:d}'
+    return text + '}'
+
+
+def request_body_of(messages: Iterable[Message]) -> bytes:
+    return f'[{",".join(map(to_json, messages))}]'.encode()
 
 
 def size_of(message: Message) -> int:

@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 import diseq
 from diseq import Client, Message, Sender, Trust
 from diseq._items import item_of
-from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, to_json
+from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, request_body_of
 from diseq._verifier.options import time_option
 from diseq._verifier.periods import time_of
 from diseq._verifier.tokens import read_tokens
@@ -135,8 +135,16 @@ class Offline(unittest.TestCase):
         self.assertEqual([len(each) for each in in_requests([Message(b'')] * 10_001)], [10_000, 1])
         for namespace in ['"' * 64, '\0' * 64, 'é' * 32, '😀' * 16]:
             request = next(in_requests([Message(b'a', namespace, 2**32 - 1, 2**53 - 1)] * 10_000))
-            body = json.dumps([to_json(each) for each in request], separators=(',', ':'))
-            self.assertLessEqual(len(body), MAX_REQUEST_BYTES)
+            self.assertLessEqual(len(request_body_of(request)), MAX_REQUEST_BYTES)
+
+    def test_a_request_and_the_text_of_a_message_are_json_with_its_fields(self) -> None:
+        self.assertEqual(request_body_of([Message(b''), Message(b'a')]), b'[{"data":""},{"data":"YQ=="}]')
+        for namespace in ['a', '"},{\\', '\0\n\x7f', 'é\u2028😀']:
+            message = Message(b'\xff\xfe', namespace, 2**32 - 1, 0)
+            fields = {'data': '//4=', 'namespace': namespace, 'timestamp': 2**32 - 1, 'expiresAt': 0}
+            self.assertEqual(json.loads(request_body_of([message])), [fields])
+            text = json.dumps({'id': message.id, **fields}, separators=(',', ':'), ensure_ascii=False)
+            self.assertEqual(message.to_text(), text)
 
     def test_invalid_arguments_get_one_sentence_without_secrets(self) -> None:
         trust = Trust(VECTORS['genesis'])

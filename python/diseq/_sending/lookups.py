@@ -1,6 +1,7 @@
 """Asks a node for the states of messages, such as `pending` or `final`. With a genesis file, a proven lookup reports a
 message as `final` only after verifying its proof."""
 
+import json
 import math
 import time
 from collections.abc import Sequence
@@ -44,7 +45,7 @@ class Lookups:
         for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
             part = list(ids[at : at + MAX_REQUEST_MESSAGES])
             query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
-            request = replace(template, query=query, body={'ids': part})
+            request = replace(template, query=query, body=json.dumps({'ids': part}, separators=(',', ':')).encode())
             found |= await self._ask_once(node, request, part, needs_proofs)
         return found
 

@@ -23,8 +23,8 @@ _has_warned = False
 def check(given: object, genesis_hash: str | None) -> bool:
     """Raises TypeError or ValueError for what must not be sent. Returns False if a signature needs the chain's hash."""
     message = require_message(given)
-    if _BLOB_NAMESPACE.fullmatch(message.namespace or ''):
-        _check_spelling(message.namespace or '')
+    if (name := message.namespace) and len(name) >= 20 and _BLOB_NAMESPACE.fullmatch(name):
+        _check_spelling(name)
     if _ENCODED_TAG.match(message.data):
         raise ValueError(f"a signed message's data is encoded as text, {_RESTORE}")
     if not message.data.startswith(ENVELOPE_TAG):

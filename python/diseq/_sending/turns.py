@@ -59,11 +59,13 @@ class Turns:
         """Takes a turn for sending these messages. Call it before the first `await`, so that turns follow the order of
         the calls. `is_long` is for a call that queues its messages in several steps."""
         turn = self._take({each.namespace for each in messages}, is_long)
-        for message in messages:
-            line = self.lines[message.namespace]
-            # Messages that are already signed must not skip past this turn. If this message is signed too, the program
-            # sends its signed messages with a delay, so those that are still being signed must not skip past it either.
-            line.barrier = max(line.barrier, self._sign_count if message in self._sign_numbers else line.last_signed)
+        # Looking up a message hashes it, so skip that if the program has signed none.
+        signed = {each.namespace for each in messages if each in self._sign_numbers} if self._sign_numbers else set()
+        for namespace in turn.namespaces:
+            line = self.lines[namespace]
+            # Messages that are already signed must not skip past this turn. If this call has signed messages, the
+            # program sends them with a delay, so those that are still being signed must not skip past it either.
+            line.barrier = max(line.barrier, self._sign_count if namespace in signed else line.last_signed)
         return turn
 
     def for_sign(self, message: Message) -> Turn:

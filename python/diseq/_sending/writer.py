@@ -36,7 +36,7 @@ from dataclasses import replace
 from typing import Any
 
 from .._errors import BusyError, Error, RefusedError, VerificationError, aborted
-from .._messages import MAX_REQUEST_BYTES, to_json
+from .._messages import MAX_REQUEST_BYTES, request_body_of
 from .._runtime.background import log
 from .._runtime.tasks import Work
 from .._transport.failover import MAX_STALL_SECONDS, POLL_SECONDS, STALL_SECONDS, Failover, is_invalid, retry_time_of
@@ -297,7 +297,7 @@ class Writer:
             **({'group': 'true'} if entries[0].is_group else {}),
         }
         messages = [*entry.messages for entry in entries]
-        request = Request('messages', query, list(map(to_json, messages)), link.identity, is_urgent=True)
+        request = Request('messages', query, request_body_of(messages), link.identity, is_urgent=True)
         try:
             response = await self._post(link, request, entries)
             body = link.node.body_of(request, response)

@@ -42,7 +42,7 @@ class Request:
     path: str
     """Below /v1/."""
     query: Mapping[str, Any] = field(default_factory=dict)
-    body: object = None
+    body: bytes | None = None
     """The JSON of a POST."""
     node_id: str | None = None
     """As from `identity_of`. Any other node behind the address refuses the request with 412."""
@@ -128,7 +128,7 @@ class Node(VerifierNode):
         return UnavailableError(f'{self.url} {why}', code='bad-reply', node=self.url)
 
     async def _exchange(self, request: Request, attempt: Any = None, genesis_hash: str | None = None) -> Response:
-        body = None if request.body is None else json.dumps(request.body, separators=(',', ':')).encode()
+        body = request.body
         headers = {
             'accept': 'application/json',
             'accept-encoding': 'gzip',

@@ -20,7 +20,7 @@ export default [
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: writer, from: 'messages)), link.identity,', to: 'messages)), None,' },
+    patch: { file: writer, from: '(messages), link.identity,', to: '(messages), None,' },
     killedBy: 'a node that replaces another behind a load balancer first gets what is not final',
   },
   {
