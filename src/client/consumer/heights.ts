@@ -50,8 +50,9 @@ export function provenLatest(
 ): Promise<Latest> {
   const ask = async (): Promise<Survey<Report>> => {
     const claims = await survey(context)
-    // No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
-    // The lowest claim counts, because the call then waits for a later block, and a faulty node must not raise that.
+    // All nodes are catching up, so the call must wait anyway. Skip the proof, whose request would also use up the
+    // other node's turn behind a round-robin load balancer. Keep the lowest claim, because the call then waits for a
+    // block above it, and a faulty node must not be able to raise that target.
     if (claims.answers.every(isCatchingUp))
       return { ...claims, answers: claims.answers.toSorted((a, b) => a.height - b.height).slice(0, 1) }
     const { answers, errors } = await provenReports(context, anchor, claims.answers)
@@ -90,7 +91,8 @@ export async function provenHeight(
   report: Report,
 ): Promise<number> {
   const { node } = context
-  // The links of former validators may be forged, so they count only for this node.
+  // Use a separate `KnownSets`. Former validators could forge a set change, so what this node proves must not be
+  // trusted when checking other nodes.
   const sets = new KnownSets(trust)
   let proven: number | undefined
   let from = Math.max(report.height, report.firstHeight, block.height + 1)

@@ -176,8 +176,8 @@ class SeveralFailures extends ClientError {
   }
 }
 
-/** Each node's own error behind an error that was thrown. Decide on a retry by these, so that a further node never makes a
- *  call fail (protocol CL9). */
+/** The individual nodes' errors behind an error that was thrown. Decide on a retry by these, so that adding a node to
+ *  `nodes` never turns a success into a failure (protocol CL9). */
 export const { failuresOf } = SeveralFailures
 
 /** An error that looks like `shown`, and stands for all of `errors`. */

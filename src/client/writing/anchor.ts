@@ -1,6 +1,9 @@
-// The anchor is the latest final block that a sender has heard of. The sender uses only nodes that have it, so a rollback stops
-// the sender, and a new message cannot be in a block up to the anchor (protocol CL8). With a genesis file, the anchor is always
-// a verified block, so a faulty node cannot raise it above the tips of the honest ones.
+// The anchor is the latest final block that a sender has seen (protocol CL8). It serves two purposes. The sender uses
+// only nodes that have this block, so it stops if the chain is rolled back. And a message that is first sent now can
+// only be in a later block, which tells a node how far back to look for a duplicate.
+//
+// With a genesis file, the anchor is always a verified block. A faulty node therefore cannot raise it beyond the real
+// chain, which would make the sender reject every honest node.
 import { sha256Hex } from '#crypto'
 import { fromBase64 } from '../../core/codec/index.ts'
 import { ClientError, isPruned } from '../transport/errors.ts'
@@ -14,7 +17,7 @@ import type { KnownSets } from '../verifying/known-sets.ts'
 
 export interface BlockName {
   readonly height: number
-  /** Unknown if a node has stated only a height. */
+  /** Undefined if a node has reported only the height. */
   readonly id?: string | undefined
 }
 
@@ -24,7 +27,8 @@ export class LacksAnchor extends ClientError {}
 export class Anchor {
   /** Present if the client has a genesis file. */
   readonly sets: KnownSets | undefined
-  /** With the node that it came from. That node needs no check, because a rollback restarts it. */
+  /** The block, and the node instance that reported it. That instance need not be checked for the block again: a
+   *  rollback requires a restart, which changes the `nodeId`. */
   #block: BlockName & { readonly nodeId?: string | undefined } = { height: 0 }
 
   constructor(sets: KnownSets | undefined) {
@@ -35,13 +39,15 @@ export class Anchor {
     return this.#block.height
   }
 
-  /** Moves to a block that needs no further proof, unless that is older. */
+  /** Moves the anchor to a block without verifying it, unless the anchor is already later. */
   accept({ nodeId }: OneNode, { height, id }: BlockName): void {
     const isNewer = height > this.height || (height === this.height && this.#block.id === undefined)
     if (isNewer) this.#block = { height, id, nodeId }
   }
 
-  /** Moves to a block that a node reports as final. @throws ClientError if the node must prove it, and does not. */
+  /** Moves the anchor to a block that a node reports as final. With a genesis file, the node must first prove the
+   *  block.
+   *  @throws ClientError if it does not. */
   async reach(context: OneNode, block: BlockName): Promise<void> {
     const { node } = context
     if (this.sets === undefined) return this.accept(context, block)
@@ -52,9 +58,10 @@ export class Anchor {
     this.accept(context, { height: proven.block.header.height, id: proven.block.id })
   }
 
-  /** Reads a node's status, checks that the node has the anchor, and moves the anchor to its tip.
-   *  @param isWanted selects among the nodes behind a load balancer.
-   *  @throws ClientError `busy` if the node is behind the anchor, and `other-chain` if it has another block there. */
+  /** Reads a node's status, checks that the node has the anchor, and moves the anchor to the node's latest block.
+   *  @param isWanted at a load balancer, the request is repeated until a status passes this test, up to a limit.
+   *  @throws ClientError `busy` if the node is behind the anchor, and `other-chain` if it has another block at that
+   *  height. */
   async update(context: OneNode, isWanted: (status: Reply) => boolean = () => true): Promise<Reply> {
     const { node, endpoints } = context
     const anchor = this.#block
@@ -88,7 +95,8 @@ export function tipOf(reply: Reply): BlockName {
     : { height: 0 }
 }
 
-/** Undefined if the node has pruned the block. The header needs no proof: only an honest node is meant to fail this check. */
+/** The id of the node's block at a height; undefined if the node has pruned it. No proof is needed, because this check
+ *  only has to detect an honest node whose chain was rolled back. */
 async function blockIdAt(context: OneNode, from: number): Promise<string | undefined> {
   const { node } = context
   try {

@@ -1,5 +1,6 @@
-// The error for messages that repeat earlier ones. Equal messages are sequenced once, and only their sender knows whether a
-// repeat is a retry or a new event, so the client does not guess (protocol CL12).
+// The error for messages that repeat earlier ones. The chain includes equal messages only once. Only the application
+// knows whether a repeat is a retry or a new event, so the client reports the repeat instead of dropping it (protocol
+// CL12).
 import type { MessageId } from '../../core/types/index.ts'
 import { ClientError } from '../transport/errors.ts'
 
@@ -9,9 +10,9 @@ interface Outcome {
   /** Indexes in the call's input, ascending. */
   readonly duplicates: readonly number[]
   readonly stored: readonly number[]
-  /** Of the stored messages. */
+  /** The ids of the messages in `stored`. */
   readonly ids: readonly MessageId[]
-  /** Whether a node that has pruned a repeat's first copy may have taken it as new. */
+  /** Whether a repeat may still become final, because a node that has pruned the original may have accepted it as new. */
   readonly mayBecomeFinal?: boolean | undefined
 }
 

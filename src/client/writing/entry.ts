@@ -9,7 +9,8 @@ import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 export class CallSequence {
   /** The number of the first call that has failed. */
   lastCall = Number.POSITIVE_INFINITY
-  /** The entry of the latest call, which reaches `sendMany` in this way because `send` returns only states. */
+  /** The queue entry of the latest call. `sendMany` picks it up here, because `send` returns only the messages'
+   *  states. */
   latest: Entry | undefined
 
   takeLatest(): Entry | undefined {
@@ -19,7 +20,7 @@ export class CallSequence {
   }
 }
 
-/** Entries that have a key in common are sent in order. */
+/** A namespace (undefined for messages without one), or a `sendMany`. Entries that share a key are sent in call order. */
 export type OrderKey = string | undefined | CallSequence
 
 export interface CallOptions {
@@ -33,16 +34,18 @@ export interface CallOptions {
   readonly since?: number | undefined
   readonly onAccepted?: (() => void) | undefined
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
-  /** Requests a receipt, and gets the acknowledgement that has it. @throws ClientError, which fails that node. */
+  /** If set, the write asks for a receipt, and this is called with the acknowledgement that contains it.
+   *  @throws ClientError, which counts as a failure of that node. */
   readonly readReceipt?: ((reply: Reply) => void) | undefined
 }
 
 export interface Caller {
-  /** What it waits for. `flush` is finality too, but ends if no node turns out to have the entry. */
+  /** What the caller waits for. `flush` waits for finality too, but also ends if no node turns out to have the entry. */
   readonly goal: 'acknowledgement' | 'finality' | 'flush'
-  /** The index of the only message that it waits for. */
+  /** Set if the caller waits for only one of the entry's messages: that message's index. */
   readonly at?: number | undefined
-  /** Set for the call that has made the entry. */
+  /** Called at the first acknowledgement. Only the `send` call that created the entry has it, so it also identifies
+   *  that call. */
   readonly onAccepted?: (() => void) | undefined
   resolve(states: readonly MessageState[]): void
   reject(error: unknown): void
@@ -55,10 +58,11 @@ type EntryState =
   /** A request may have stored them, but no node has acknowledged them. */
   | 'written'
   | 'acknowledged'
-  /** They may be stored, but no node takes them. Later calls in their namespaces fail. */
+  /** The messages may be stored, but no node accepts them now. Later calls in their namespaces fail, so as not to
+   *  overtake them. */
   | 'unknown'
 
-/** Why a message has left the queue ahead of the rest of its entry, without a position. */
+/** Why the client has stopped sending one message of an entry, although that message is not known to be final. */
 export type Withdrawal = 'repeat' | 'expired'
 
 /** An entry's messages in a request. */
@@ -80,45 +84,55 @@ function union(a: readonly number[], b: readonly number[]): readonly number[] {
 export class Entry {
   readonly number: number
   readonly options: CallOptions
-  /** Undefined for an invalid message, which the node will explain. */
+  /** The messages' ids. That of an invalid message is undefined; the message is still sent, so that the node reports
+   *  what is wrong. */
   readonly ids: readonly (MessageId | undefined)[]
   readonly keys: readonly OrderKey[]
-  /** The indexes of the unsigned messages. Only their sender can tell a repeat from a retry. */
+  /** The indexes of the plain (unsigned) messages. If one of these equals an earlier message, only the application
+   *  knows whether it is a retry or a new event. */
   readonly plain: number[] = []
-  /** Its size in a request. */
+  /** The size of the messages' JSON in a request. */
   readonly sizeBytes: number
   readonly states: MessageState[]
   readonly callers = new Set<Caller>()
   /** How many requests may have stored the messages, including those in flight. */
   copies = 0
-  /** The block after the anchor at the first write. No copy of this call is in a lower one. */
+  /** The anchor's height plus one, when the entry was first written. Nothing that this call has sent can be in a lower
+   *  block. */
   firstHeight = Number.POSITIVE_INFINITY
-  /** The same for the messages that repeat an unfinished or failed call, by index. */
+  /** For each message that an earlier failed or unfinished call has also sent, by index: the lowest block that may
+   *  contain that earlier copy. */
   retried: Map<number, number> | undefined
-  /** Whether its call has failed, so that an equal call is a retry. */
+  /** Whether the `send` call has failed. A later call with the same messages then counts as a retry, not as a
+   *  duplicate. */
   hasFailed = false
   /** `flush` waits for this entry: it was acknowledged, or its call failed but was not cancelled. */
   blocksFlush = false
-  /** The queue's call count when a caller last began to wait. Only later failures of nodes count against it. */
+  /** The queue's `callCount` when a caller last began to wait for this entry. Node failures from before that are
+   *  ignored, so that a new caller never fails without a new attempt. */
   askedAt: number
-  /** When nodes began to refuse it or to fail, on the client's clock. */
+  /** Since when the entry has been held up by refusals or node failures, on the client's clock. `busyTimeoutMs` counts
+   *  from here. */
   stuckSinceMs: number | undefined
-  /** The addresses that have refused it, and the time until which each has asked for a pause. */
+  /** By address, the error with which a node has refused the entry. */
   refusals: Map<string, ClientError> | undefined
+  /** By address, the time until which the entry must not be sent there. */
   pauses: Map<string, number> | undefined
-  /** The addresses that have acknowledged it and then rejected it. Their next acknowledgement does not count as progress. */
+  /** The addresses that acknowledged the entry and later reported it as rejected. Another acknowledgement from one of
+   *  them does not count as progress, because the same may happen again. */
   revokedBy: Set<string> | undefined
-  /** How often a node has acknowledged it and then not known it. */
+  /** How often a node has lost the entry: acknowledged it, and later reported its messages as unknown. */
   lossCount = 0
   readonly #texts: readonly string[]
   /** The `expiresAt` of the messages that have one, by index. */
   #expiries: Map<number, number> | undefined
-  /** The other two states follow from `copies`. */
+  /** Undefined while the entry is `queued` or `written`; `copies` tells those two apart. */
   #state: 'acknowledged' | 'unknown' | undefined
   #inFlightCount = 0
   #acknowledgedCount = 0
-  /** The messages that every acknowledgement has listed as duplicates. */
+  /** The indexes of the messages that every acknowledgement so far has listed as duplicates. */
   #listed = none
+  /** The indexes of the messages that were already final before the client first sent them. */
   #finalBefore = none
   /** The messages that the client has stopped sending without knowing their states, by index. */
   #withdrawn: Map<number, Withdrawal> | undefined
@@ -154,17 +168,18 @@ export class Entry {
     if (state === 'acknowledged') this.blocksFlush = true
   }
 
-  /** Whether it is `queued` or `written`, so that its call may still be waiting for the first acknowledgement. */
+  /** Whether the entry is still `queued` or `written`: it has not been acknowledged, and has not become `unknown`. */
   get isNew(): boolean {
     return this.#state === undefined
   }
 
-  /** Whether a request that has ended may have stored it. One that is in flight may yet be refused. */
+  /** Whether a finished request may have stored the messages. Requests in flight do not count, because they may still
+   *  be refused. */
   get mayBeStored(): boolean {
     return this.copies > this.#inFlightCount
   }
 
-  /** The refusals that waiting is not expected to lift. */
+  /** The refusals other than `Busy`, which a retry is not expected to overcome. */
   get lastingRefusals(): ClientError[] {
     return [...(this.refusals?.values() ?? [])].filter((each) => !(each instanceof Busy))
   }
@@ -174,27 +189,29 @@ export class Entry {
     return Math.min(this.firstHeight, this.earlierSince)
   }
 
-  /** The same for the copies of earlier calls alone. */
+  /** The lowest block that may contain a copy from an earlier call or an earlier run of the program; Infinity if there
+   *  is none. */
   get earlierSince(): number {
     let lowest = this.options.since ?? Number.POSITIVE_INFINITY
     for (const since of this.retried?.values() ?? none) lowest = Math.min(lowest, since)
     return lowest
   }
 
-  /** Whether it needs a request of its own. An empty call does, so that the node's refusal of it reaches that call. */
+  /** Whether the entry cannot share a request with others. A group and a receipt each apply to a whole request. An
+   *  empty call is sent alone so that it gets the node's error for an empty request. */
   get isAlone(): boolean {
     const { isGroup, readReceipt } = this.options
     return isGroup || this.ids.length === 0 || (readReceipt !== undefined && this.isNew)
   }
 
-  /** The indexes of the messages that are neither withdrawn nor known to be settled. */
+  /** The indexes of the messages that are still pending, as far as the client knows, and have not been withdrawn. */
   get open(): number[] {
     const open: number[] = []
     for (let at = 0; at < this.states.length; at++) if (this.isOpen(at)) open.push(at)
     return open
   }
 
-  /** The indexes of the messages of its next request. A group is never split. */
+  /** The indexes of the messages to put in the next request. A group is always resent whole. */
   get toSend(): number[] {
     return this.options.isGroup ? [...this.ids.keys()] : this.open
   }
@@ -213,8 +230,9 @@ export class Entry {
     this.#withdrawn.set(at, why)
   }
 
-  /** The messages that the program counts on, and that are not known to be final.
-   *  @param isSettled whether a watermark or the states have retired the entry. */
+  /** The ids that `flush` must report as not known to be final: expired messages, and pending ones unless `isSettled`.
+   *  @param isSettled whether the wait for the entry succeeded. A watermark can end it without updating each message's
+   *  state. */
   idsNotFinal(isSettled: boolean): MessageId[] {
     const isMissing = (_: MessageState, at: number) =>
       this.isOpen(at) ? !isSettled : this.#withdrawn?.get(at) === 'expired'
@@ -225,7 +243,7 @@ export class Entry {
     return this.#texts[at] as string
   }
 
-  /** Parses the message again. Only refusals need this, so entries do not keep the field. */
+  /** A message's namespace, parsed from its JSON. Entries do not store it, because it is needed only after a refusal. */
   namespaceOf(at: number): string | undefined {
     return JSON.parse(this.textOf(at)).namespace ?? undefined
   }
@@ -236,7 +254,7 @@ export class Entry {
     this.retried.set(at, since)
   }
 
-  /** Keeps it from an address until this time at least. */
+  /** Prevents the entry from being sent to an address before `untilMs`. */
   pause(node: string, untilMs: number): void {
     this.pauses ??= new Map()
     this.pauses.set(node, Math.max(untilMs, this.pauses.get(node) ?? untilMs))
@@ -251,7 +269,7 @@ export class Entry {
   /** Records the end of a request that was not acknowledged. */
   endWrite({ mayBeStored }: { readonly mayBeStored: boolean }): void {
     this.#inFlightCount -= 1
-    // Every node refuses a request with an invalid message.
+    // A request with an invalid message (one without an id) cannot have been stored, because every node refuses it.
     if (!mayBeStored || this.ids.includes(undefined)) this.copies -= 1
   }
 
@@ -270,13 +288,15 @@ export class Entry {
     if (before.length > 0) this.#finalBefore = union(this.#finalBefore, before)
   }
 
-  /** Whether a node has the messages, and no request in flight can change `duplicates`. */
+  /** Whether the call can be reported as accepted: a node has acknowledged the messages, and no request in flight can
+   *  still change which of them count as duplicates. */
   get isAccepted(): boolean {
     return this.#acknowledgedCount > 0 && (this.#listed.length === 0 || this.#inFlightCount === 0)
   }
 
-  /** The messages that a node had before this call. An attempt with an unknown outcome may have stored them itself, and
-   *  then only their blocks can tell. */
+  /** The indexes of the messages that the network had before this call. The nodes' lists of duplicates count only if
+   *  every attempt was acknowledged, because an attempt without a response may have stored the messages itself.
+   *  Otherwise only messages that were final before the first attempt count. */
   get duplicates(): readonly number[] {
     return union(this.#finalBefore, this.#acknowledgedCount === this.copies ? this.#listed : none)
   }
@@ -287,7 +307,8 @@ export class Entry {
     return this.#acknowledgedCount === this.copies && indexes.every((at) => listed.has(at))
   }
 
-  /** The duplicates that may be new events: they are plain, and no failed call explains them. */
+  /** The duplicates that must be reported, because the application may have meant them as new events: they are
+   *  unsigned, and are not explained as the retry of a failed call. */
   get repeats(): readonly number[] {
     if (this.duplicates.length === 0) return none
     const [plain, finalBefore] = [new Set(this.plain), new Set(this.#finalBefore)]

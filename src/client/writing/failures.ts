@@ -1,25 +1,27 @@
-// Decides when a call fails: every address has refused its entry or has failed, and either none can recover, or the wait for
-// that has taken `busyTimeoutMs`. Adding a node to `nodes` never turns a success into a failure (protocol CL9).
+// Decides when a call fails. That happens once every address has refused the call's entry or has failed, and either no
+// error is transient, or `busyTimeoutMs` has run out. Adding a node to `nodes` never turns a success into a failure
+// (protocol CL9).
 import { Busy, CatchingUp, ClientError, DiskStalled, OverQuota } from '../transport/errors.ts'
 import { isDown, pollMs } from '../transport/retries.ts'
 import { LacksAnchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { isPendingGroup, type Link, type Sending } from './link.ts'
 
-/** How the last link to an address, or its handshake, has ended. */
+/** The error that ended the last link to an address, or its last handshake. */
 interface Ending {
   readonly error: ClientError
-  /** The queue's call count then. */
+  /** The queue's `callCount` at the time of the failure, which shows whether a call began before or after it. */
   readonly at: number
   readonly wasLinked: boolean
-  /** The link that has been opened since. */
+  /** The link that has been opened to this address since the error. */
   successor?: Link
 }
 
-/** An entry that may be stored and that no node takes, with the entries behind it. */
+/** A stopped namespace: an entry that may be stored but that no node accepts, followed by the entries that wait behind
+ *  it. */
 interface Stop {
   readonly cause: ClientError
-  /** Whether a node would take it once a quota has refilled. */
+  /** Whether some node would accept the first entry once its quota has refilled. */
   readonly isOverQuota: boolean
   readonly entries: Entry[]
 }
@@ -28,7 +30,8 @@ export class Failures {
   readonly #sending: Sending
   readonly #nodes: readonly string[]
   readonly #latest = new Map<string, Ending>()
-  /** The addresses that have worked before. Only their restart is worth waiting for: any other is probably misspelled. */
+  /** The addresses that have responded before. If one of them is down, calls wait for its restart. They do not wait
+   *  for an address that has never responded, which is probably misspelled. */
   readonly #known = new Set<string>()
 
   constructor(sending: Sending) {
@@ -36,7 +39,7 @@ export class Failures {
     this.#nodes = [...new Set(sending.context.nodes)]
   }
 
-  /** Why an entry is still waiting, if a node has said or shown so. */
+  /** The most informative node error that explains why an entry is still waiting; undefined if there is none. */
   causeFor(entry: Entry): ClientError | undefined {
     const errors = this.#errorsOf(entry).filter((error) => error !== undefined)
     return errors.length === 0 ? undefined : mostInformative(errors)
@@ -47,27 +50,32 @@ export class Failures {
     for (const node of this.#nodes) if (endpoints.of(node).heardAtMs > -Infinity) this.#known.add(node)
   }
 
-  /** A handshake does not show that a node takes writes again. If it counted as a recovery, the failures of several lanes might
-   *  never coincide, and a call would wait without a limit. */
+  /** Records a new link. If the address's previous link failed, that error stays in force for unacknowledged entries
+   *  until the new link gets an acknowledgement, because a handshake does not show that the node accepts writes.
+   *  Otherwise, with several lanes, the addresses might never all count as failed at once, and a call would wait
+   *  forever. */
   noteLinked(link: Link): void {
     const latest = this.#latest.get(link.node)
     if (latest?.wasLinked) latest.successor = link
     else this.#latest.delete(link.node)
   }
 
-  /** Records the end of a link, and fails the calls that no node can serve. @returns the error that the last of them got. */
+  /** Records the end of a link, and fails the calls that no node can serve.
+   *  @returns the error given to the last call that failed; undefined if none did. */
   note(node: string, failure: ClientError | undefined, link: Link | undefined): unknown {
     const { callCount } = this.#sending.queue
     if (failure === undefined) this.#latest.delete(node)
     else this.#latest.set(node, { error: asTransient(failure), at: callCount, wasLinked: link !== undefined })
-    // Only a running node sends these errors.
+    // Only a running node sends these errors, so the address is correct, and worth waiting for.
     if ([DiskStalled, CatchingUp, LacksAnchor].some((kind) => failure instanceof kind)) this.#known.add(node)
     for (const [entry, error] of link?.refused ?? [])
       entry.refusals = (entry.refusals ?? new Map()).set(node, error)
     return this.#failCalls(link)
   }
 
-  /** @param link the link that has ended. What its node still holds does not wait behind a refused entry. */
+  /** Fails each call that no node can serve, and stops the namespaces of refused entries that may be stored.
+   *  @param link the link that has ended. Entries that its node has acknowledged are not stopped by an earlier refused
+   *  one. */
   #failCalls(link: Link | undefined): unknown {
     const { queue, isSpread } = this.#sending
     const [stops, stopsByKey, told] = [new Set<Stop>(), new Map<OrderKey, Stop>(), new Set<unknown>()]
@@ -95,14 +103,14 @@ export class Failures {
     return thrown
   }
 
-  /** Undefined while a node may still take the entry. */
+  /** The error with which the entry fails; undefined while some node may still accept it. */
   #verdictOn(entry: Entry, told: Set<unknown>): Omit<Stop, 'entries'> | undefined {
     if (entry.callers.size === 0 && !entry.refusals?.size) return undefined
     const errors = this.#errorsOf(entry)
     if (!errors.every((error) => error !== undefined) || this.#awaitsQuota(entry, errors, told))
       return undefined
     const lasting = entry.lastingRefusals
-    // An unknown entry has already used up its `busyTimeoutMs`.
+    // An entry that is already `unknown` and is still refused fails at once: it does not get another `busyTimeoutMs`.
     const isStillUnknown = entry.state === 'unknown' && lasting.length > 0
     if (!isStillUnknown && this.#mayRecover(entry, errors)) return undefined
     const isOverQuota = errors.some((error) => error instanceof OverQuota)
@@ -118,7 +126,8 @@ export class Failures {
     })
   }
 
-  /** Whether the caller waits for a quota however long it takes. @param told the callbacks that have been called. */
+  /** Whether the call waits for a quota to refill without a time limit, because it has an `onOverQuota` callback.
+   *  @param told the callbacks already called in this pass, so that one shared by several entries is called only once. */
   #awaitsQuota(entry: Entry, errors: readonly ClientError[], told: Set<unknown>): boolean {
     const { onOverQuota } = entry.options
     const [soonest] = errors
@@ -151,7 +160,8 @@ export class Failures {
     const { context, queue } = this.#sending
     const nowMs = context.now()
     entry.stuckSinceMs ??= nowMs
-    // An entry far back in the queue may have met an earlier outage.
+    // Unless the entry itself was refused, its timeout restarts whenever the queue makes progress. Otherwise an entry
+    // far back in the queue would fail because of an outage that has long ended.
     const sinceMs = entry.refusals?.size
       ? entry.stuckSinceMs
       : Math.max(entry.stuckSinceMs, queue.progressAtMs)
@@ -161,7 +171,8 @@ export class Failures {
   }
 }
 
-/** A 412 is no refusal of the request: the node has restarted, or a load balancer keeps picking others. */
+/** Turns a 412 into a transient error. It does not refuse the messages, but says that the request reached another node
+ *  instance than the link's: the node has restarted, or a load balancer keeps picking others. */
 function asTransient(error: ClientError): ClientError {
   const { node, status } = error
   return status === 412
@@ -169,7 +180,8 @@ function asTransient(error: ClientError): ClientError {
     : error
 }
 
-/** The error to show for all nodes. That a node is down explains least, because it says nothing about the request. */
+/** Picks which of the nodes' errors the caller gets. A refusal ranks highest, and a node being down lowest, because
+ *  that says nothing about the request. */
 function mostInformative(errors: readonly ClientError[]): ClientError {
   const rankOf = (error: ClientError) => {
     if (isDown(error)) return error.status === 503 ? 1 : 0

@@ -12,15 +12,17 @@ import { type Handshake, Link, patienceMs, type Sending, shakeHands } from './li
 import { askAboutAwaited, sweep, watch } from './watcher.ts'
 import { type Leaving, write } from './writer.ts'
 
-/** The time after which a link that settles nothing is replaced doubles up to this, because the whole chain may have halted. */
+/** Upper limit of the stall timeout, after which a link whose oldest entry is still pending is replaced. The timeout
+ *  doubles each time, because the whole chain may have halted, and then changing nodes does not help. */
 const stallMaxMs = 60_000
 /** How often a failed handshake is repeated at a load balancer, which may pick another node. */
 const handshakeRepeats = 4
-/** While nobody waits for it, a lane that finds no node pauses this many times longer. */
+/** When no caller depends on a lane and no node is available, the lane retries about this many times less often. */
 const backgroundPauses = 8
 
-/** A request keeps the process alive. Handshakes that nobody waits for therefore take turns, across all clients: at frozen
- *  nodes, overlapping ones would never leave it a moment in which to exit. */
+/** The number of running handshakes that no caller waits for, across all clients in the process. They run one at a
+ *  time, because a pending request keeps the process alive: if handshakes with unresponsive nodes overlapped, it could
+ *  never exit. */
 let unattendedHandshakes = 0
 
 interface LaneOptions {
@@ -30,7 +32,7 @@ interface LaneOptions {
   readonly wants: (entry: Entry) => boolean
   /** Whether another lane sends the same entries to this address. */
   readonly isTaken: (node: string) => boolean
-  /** Whether a caller depends on this lane. */
+  /** Whether a caller is waiting, and no other lane that sends the same entries has a link. */
   readonly isUrgent: () => boolean
 }
 
@@ -45,15 +47,17 @@ export class Lane {
   #attempt: AbortController | undefined
   /** When each address may be tried again, on the client's clock. */
   readonly #retryAtMs = new Map<string, number>()
-  /** Links whose nodes have not failed, and so still hold what they have acknowledged. */
+  /** By address, the links that ended because of a refusal or a busy node. The node still holds the entries that it
+   *  acknowledged, so the next link to it does not resend them. */
   readonly #left = new Map<string, Link>()
-  /** The nodes that were of no use since the last progress. Behind a load balancer, a handshake looks for another. */
+  /** The ids of the nodes that have failed, refused or stalled since the last progress. At a load balancer, the
+   *  handshake is repeated to reach a node that is not among them. */
   readonly #avoided = new Set<string | undefined>()
   #repeats = 0
   #wasRenewed = false
   #stallMs = patienceMs
   #isSearching = false
-  /** The node that takes over from a stalled link. */
+  /** The completed handshake with the node that replaces a stalled link. */
   #next: Handshake | undefined
 
   constructor(sending: Sending, options: LaneOptions) {
@@ -62,7 +66,9 @@ export class Lane {
     this.#order = options.order
   }
 
-  /** @param isAwaited whether a caller has begun to wait for an entry that a node holds already. */
+  /** Starts the lane, unless it is running.
+   *  @param isAwaited whether a caller has begun to wait for an entry that was queued earlier. The watcher is then
+   *  woken. */
   start({ isAwaited }: { readonly isAwaited: boolean }): void {
     if (isAwaited) this.link?.watcherBell.ring()
     if (this.#isRunning) return
@@ -74,7 +80,7 @@ export class Lane {
     return this.#isRunning && this.link === undefined
   }
 
-  /** Cancels its requests. It goes on if the queue gets new entries. */
+  /** Cancels the lane's requests and ends its link. The lane reconnects if the queue has entries, or gets new ones. */
   stop(): void {
     this.#attempt?.abort()
     this.link?.end()
@@ -99,7 +105,7 @@ export class Lane {
   async #run(): Promise<void> {
     const { queue, context } = this.#sending
     this.#options.failures.noteKnownNodes()
-    // Calls that are made in the same tick share the first request.
+    // Yield once, so that calls made in the same tick share the first request.
     await undefined
     while (!queue.isEmpty) {
       const node = this.#next?.node ?? (await this.#nextAddress())
@@ -116,11 +122,13 @@ export class Lane {
     this.#isRunning = false
   }
 
-  /** The address that may be tried soonest. Undefined after a pause, in which the choice may have changed. */
+  /** The first address that may be tried now. If all are paused, this waits for the first pause to end and returns
+   *  undefined, so that the caller chooses again. */
   async #nextAddress(): Promise<string | undefined> {
     const { now, sleep } = this.#sending.context
     const { isTaken, isUrgent } = this.#options
-    // This is where a process with nothing else to do exits.
+    // While no caller waits, `sleep` does not keep the process alive. So a program that has nothing else to do exits
+    // here.
     if (!isUrgent()) await sleep(0)
     while (!isUrgent() && unattendedHandshakes > 0) await sleep(pollMs)
     if (this.#sending.queue.isEmpty) return undefined
@@ -163,12 +171,15 @@ export class Lane {
     this.link = link
     await askAboutAwaited(link)
     const leaving = await Promise.race([write(link), watch(link)])
-    // Links that keep ending this way must still retire their entries.
+    // Retire the final entries before leaving. If every link soon ended with a refusal, the watcher would never get to
+    // do so.
     if (leaving === 'refused' && link.held.size > 0) await sweep(link)
     return leaving
   }
 
-  /** Chooses where to go on, and fails the calls that no node can serve. @returns the error that those have got. */
+  /** Handles the end of a link or a failed handshake: chooses the next address, and fails the calls that no node can
+   *  serve.
+   *  @returns the error given to those calls, if any. */
   #onEnd(node: string, link: Link | undefined, result: Leaving | ClientError | undefined): unknown {
     const { context } = this.#sending
     const { failures } = this.#options
@@ -176,7 +187,8 @@ export class Lane {
     if (link?.hasAcknowledged) failures.noteKnownNodes()
     if (link !== undefined && (result === 'refused' || error instanceof Busy)) this.#left.set(node, link)
     if (result === undefined) return undefined
-    // After a restart the same address is as good as any, unless the last such link has settled nothing.
+    // If the anchor is stale or the node has restarted, reconnect to the same address at once. Do that only once
+    // without progress, and then try the other addresses.
     const isRenewal = result === 'stale' || (error?.status === 412 && link?.hasAcknowledged)
     if (isRenewal && (link?.hasSettled || !this.#wasRenewed)) {
       this.#wasRenewed = true
@@ -195,14 +207,16 @@ export class Lane {
     this.#avoided.clear()
     this.#order = [...this.#order.filter((other) => other !== node), node]
     const thrown = failures.note(node, error, link)
-    // A failure pauses the address. A refusal pauses only its entries there, so that other namespaces go on.
+    // After a node failure, the whole address is paused. After a refusal, only the refused entries are paused at that
+    // address, so that other namespaces continue.
     link?.pauseRefused(pauseMs)
     if (error !== undefined || isRenewal)
       this.#retryAtMs.set(node, context.now() + (error instanceof Busy ? error.waitMs : pauseMs))
     return thrown
   }
 
-  /** Whether the error is only one node's, and a load balancer at its address may have another. */
+  /** Whether to retry the same address at once: the error is specific to one node, and the address may be a load
+   *  balancer with other nodes behind it. */
   #mayHaveOtherNode(node: string, error: ClientError | undefined): boolean {
     if (
       error === undefined ||
@@ -218,7 +232,8 @@ export class Lane {
     return held.size > 0 && this.#sending.context.now() - headSinceMs > this.#stallMs
   }
 
-  /** The node may be cut off from the validators. The link ends only once another node has answered its handshake. */
+  /** Looks for another node when this link's entries do not become final, since its node may be cut off from the
+   *  validators. The link ends only once another node has completed a handshake. */
   async #leaveStalled(link: Link): Promise<void> {
     const { context, anchor } = this.#sending
     const others = this.#order.filter((node) => node !== link.node && !this.#options.isTaken(node))
@@ -226,13 +241,14 @@ export class Lane {
     const shake = async (own: OneNode) => {
       const handshake = await shakeHands(own, anchor, this.#avoided.add(link.nodeId))
       const isSame = handshake.nodeId !== undefined && handshake.nodeId === link.nodeId
-      // A node that is not ready is probably no better, so it gets its turn only after a long stall.
+      // A node that is not ready is probably no better than the current one, so it is used only after a long stall.
       if (!isSame && (handshake.isReady || this.#stallMs >= 4 * patienceMs)) return handshake
       this.#avoided.add(handshake.nodeId)
       return undefined
     }
     this.#isSearching = true
-    // Nothing is thrown if the search fails, so each failure needs a report.
+    // The search's errors reach no caller, so each is reported as a failure that the client has worked around (protocol
+    // CL5).
     const onFailure = (error: ClientError) => workAround(context, error)
     const search = firstAnswer({ ...context, nodes, signal: link.signal }, shake, { startAt: 0, onFailure })
     const { answer } = (await search.catch(() => undefined)) ?? {}
@@ -248,7 +264,8 @@ export class Lane {
     link.end()
   }
 
-  /** An error that does not come from a node, such as that of a program's callback, must reach the callers, and must not end the lane. */
+  /** Fails every waiting call with an error that did not come from a node, such as one thrown by the program's
+   *  callback. The lane itself keeps running. */
   #failAll(error: unknown): ClientError {
     const { queue } = this.#sending
     for (const entry of queue.entries) queue.fail(entry, error)

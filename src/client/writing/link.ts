@@ -1,6 +1,10 @@
-// A link is a client's connection to one run of one node (protocol CL4). Every request names that node, and what the client
-// knows about the node ends with the link. Each link sends the queue from its head, and a node keeps the order of what it
-// acknowledges. So every node holds a prefix of each namespace, and it does not matter whose batches reach a block first (O5).
+// A link is a client's session with one node instance, which lasts until that node restarts (protocol CL4). Every
+// request names the instance, so no other node accepts it, and what the client knows about the node is discarded with
+// the link.
+//
+// Each link sends the queue from its head, and a node keeps messages in the order in which it acknowledged them. Every
+// node therefore holds a prefix of each namespace's messages, so their order is the same whichever node's copies reach
+// a block first (O5).
 import { ClientError, rethrowNamingRoutes } from '../transport/errors.ts'
 import { bodyOf } from '../transport/exchange.ts'
 import type { CallContext, OneNode } from '../transport/options.ts'
@@ -13,7 +17,7 @@ import type { Queue, QueueReader } from './queue.ts'
 
 /** Maximum size of a request that calls share. nginx rejects more than 1 MiB by default. */
 export const requestBytesMax = 1_000_000
-/** How long a node may stay busy, or settle nothing, before the client tries another. */
+/** How long a node may stay busy, or hold entries without any becoming final, before the client tries another node. */
 export const patienceMs = 5_000
 
 const trialMs = 2_000
@@ -23,7 +27,8 @@ export interface Sending {
   readonly context: CallContext
   readonly queue: Queue
   readonly anchor: Anchor
-  /** Whether the program has given up the order of its calls. An unknown entry then holds up no other. */
+  /** Whether the client spreads its calls over all nodes, and so keeps no order. An `unknown` entry then blocks no
+   *  later ones. */
   readonly isSpread: boolean
 }
 
@@ -33,14 +38,16 @@ export interface Handshake {
   readonly node: string
   readonly nodeId: string | undefined
   readonly isReady: boolean
-  /** Whether the node knows that it has the latest blocks. Any other may take a repeat for a new message. */
+  /** Whether the node knows that it has the latest blocks. A node that lacks some could accept a duplicate as a new
+   *  message. */
   readonly isAtTip: boolean
-  /** Whether the node says that it lacks the first blocks. */
+  /** Whether the node's status shows that it has pruned its oldest blocks. */
   readonly hasPruned: boolean
 }
 
-/** Finds out which node is at an address, and whether it has the anchor.
- *  @param avoided nodes to pass if the address has others. @throws ClientError */
+/** Finds out which node is at an address, and checks that it has the anchor.
+ *  @param avoided the ids of nodes to skip, if the address is a load balancer with others behind it. @throws
+ *  ClientError */
 export async function shakeHands(
   context: OneNode,
   anchor: Anchor,
@@ -50,7 +57,8 @@ export async function shakeHands(
   const own = { ...context, busyTimeoutMs: 0 }
   const update = (timeoutMs: number) =>
     anchor.update({ ...own, timeoutMs }, ({ nodeId }) => !avoided.has(nodeId))
-  // A connection that has been idle may be dead, and no caller's timeout replaces it, so it gets only a short trial.
+  // A reused connection may have died while idle, so the first attempt has a short timeout, after which a new
+  // connection is used. Callers' timeouts would not help, because they cancel no request.
   const isOnTrial = context.endpoints.of(node).isConnected && context.timeoutMs > trialMs
   const trial = isOnTrial ? await update(trialMs).catch(unlessTimeout).catch(explainProxyRefusal) : undefined
   const status = trial ?? (await update(context.timeoutMs).catch(explainProxyRefusal))
@@ -68,7 +76,8 @@ function explainProxyRefusal(error: unknown): never {
   rethrowNamingRoutes(error, 'a sender reach /v1/status, /v1/headers and /v1/messages/*')
 }
 
-/** Wakes one waiting loop. A ring is lost if no loop waits, so a loop must check its condition right before it waits. */
+/** A minimal condition variable for one waiting loop. A `ring` is lost if the loop is not waiting, so the loop must
+ *  check its condition right before it waits. */
 class Bell {
   #wake: (() => void) | undefined
 
@@ -84,13 +93,14 @@ class Bell {
   }
 }
 
-/** The result of a pass over a link's due entries. A long pause may collect thousands, so new calls do not repeat the pass. */
+/** The cached result of a scan of a link's due entries. Thousands of blocked entries may pile up during a long pause,
+ *  and without this cache each new call would scan them all again. */
 interface Scan {
   /** The entries that are not known to be blocked, in order. */
   readonly candidates: Set<Entry>
   /** For each key, the number of the first entry that is paused, is refused, or waits behind such an entry. */
   readonly blockedFrom: Map<OrderKey, number>
-  /** When the first pause ends. */
+  /** When the earliest pause of an entry ends. */
   resumeAtMs: number
 }
 
@@ -102,35 +112,40 @@ export class Link implements QueueReader {
   isAtTip: boolean
   /** The entries that the node has yet to acknowledge, in order. */
   readonly due = new Set<Entry>()
-  /** The entries that it has acknowledged, in order, with their tickets: Infinity if it gave none. */
+  /** The entries that the node has acknowledged, in order, each with its ticket; Infinity if the node gave none. */
   readonly held = new Map<Entry, number>()
-  /** The entries that this address will not take, although another may. The link ends after the calls made until then. */
+  /** The entries that this node has refused, although another may accept them. After a refusal, the link sends only
+   *  the other entries that were already queued, and then ends, so that the lane can try another address. */
   readonly refused = new Map<Entry, ClientError>()
   readonly writerBell = new Bell()
   readonly watcherBell = new Bell()
   readonly startedAtMs: number
-  /** When the node last acknowledged or settled something. */
+  /** When the node last acknowledged an entry, or the oldest entry in `held` left the queue. */
   activeAtMs: number
-  /** Since when the first entry of `held` has been the first. */
+  /** Since when the oldest entry in `held` has been waiting at the head. The lane uses it to detect a stalled node. */
   headSinceMs: number
   /** The node's latest watermark that the watcher has not used yet. */
   watermark: Watermark | undefined
-  /** The size limit of a request. It is halved when the node refuses a shared request without naming a message. */
+  /** The size limit of a request. It is halved when the node refuses a request with several entries without naming the
+   *  message at fault, until the refused entry is sent alone. */
   requestBytes = requestBytesMax
   hasAcknowledged = false
   hasSettled = false
-  /** With a genesis file: set after an unproven rejection, so that the next call goes to another node. */
+  /** Set after an unproven rejection, so that the next call goes to another node. Only a client with a genesis file
+   *  sets it, because only that client distrusts its nodes. */
   hasUnprovenRejection = false
   readonly #wants: (entry: Entry) => boolean
   readonly #ended: AbortController
   readonly #context: CallContext
   readonly #name = Math.random().toString(36).slice(2)
-  /** Lets `nextRequest` skip the blocked entries that it has already seen. Undefined if one of them may be free again. */
+  /** Lets `nextRequest` skip the entries that it already knows to be blocked. Reset when one of them may have been
+   *  unblocked. */
   #scan: Scan | undefined
   #writeCount = 0
   #lastCall = Number.POSITIVE_INFINITY
 
-  /** @param earlier a link to the same run of the node, which still holds what it has acknowledged. */
+  /** @param earlier a previous link to the same node instance. The entries that the node acknowledged on it are not
+   *  resent. */
   constructor(
     sending: Sending,
     { node, nodeId, isAtTip, hasPruned }: Handshake,
@@ -162,12 +177,13 @@ export class Link implements QueueReader {
     return this.sending.anchor.sets !== undefined
   }
 
-  /** Names a write, so that the node can tell if a proxy repeats it (protocol CL4). */
+  /** A unique id for the next write, so that the node can tell if a proxy has sent the request twice (protocol CL4). */
   nextRequestId(): string {
     return `${this.#name}/${++this.#writeCount}`
   }
 
-  /** Runs requests to the link's node. @throws ClientError, also if the node is frozen while another responds. */
+  /** Runs requests to the link's node. @throws ClientError, also if this node stops responding while another still
+   *  responds. */
   ask<T>(run: (context: OneNode) => Promise<T>): Promise<T> {
     return unlessFrozen(this.#context, this.node, (own) => run({ ...own, nodeId: this.nodeId }))
   }
@@ -194,12 +210,13 @@ export class Link implements QueueReader {
   onRemoved(entry: Entry): void {
     if (this.due.delete(entry) && !this.#scan?.candidates.delete(entry)) this.#scan = undefined
     this.refused.delete(entry)
-    // The window has room again, or a paused entry no longer holds up others.
+    // Wake the writer: the removal may have made room in the window, or unblocked the entries behind this one.
     if (this.due.size > 0) this.writerBell.ring()
     this.held.delete(entry)
   }
 
-  /** Whether somebody waits for the entry's positions, which the watermark does not give. */
+  /** Whether a caller waits for the entry to become final. The watcher then looks up its messages by id, because a
+   *  watermark does not give their positions. */
   isAwaited(entry: Entry): boolean {
     for (const { goal } of entry.callers) if (goal !== 'acknowledgement') return true
     return false
@@ -210,7 +227,8 @@ export class Link implements QueueReader {
     this.#lastCall = Math.min(this.#lastCall, this.sending.queue.callCount)
   }
 
-  /** Keeps the refused entries from this address for a while, and for longer if nobody waits for them. */
+  /** Pauses the refused entries at this address: for `pauseMs` if a caller waits for the entry or it is a pending
+   *  group, and otherwise for `patienceMs`. */
   pauseRefused(pauseMs: number): void {
     const nowMs = this.sending.context.now()
     for (const [entry, error] of this.refused) {
@@ -219,7 +237,8 @@ export class Link implements QueueReader {
     }
   }
 
-  /** Takes back an entry that the node has acknowledged, and now rejects. */
+  /** Handles an entry that the node acknowledged earlier and now rejects: moves it from `held` back to `due`, as
+   *  refused. */
   revoke(entry: Entry, error: ClientError): void {
     entry.revokedBy ??= new Set()
     entry.revokedBy.add(this.node)
@@ -228,15 +247,16 @@ export class Link implements QueueReader {
     this.onResumed()
   }
 
-  /** The oldest entries that the node lacks. It skips a paused or refused one, with all that must follow it.
-   *  @returns also when the first pause ends. */
+  /** Picks the entries for the next request: the oldest that the node has not acknowledged. A paused or refused entry
+   *  is skipped, together with the entries that must not overtake it.
+   *  @returns those entries, and when the earliest pause ends. */
   nextRequest(): { readonly entries: readonly Entry[]; readonly resumeAtMs: number } {
     const { queue, context } = this.sending
     const [entries, nowMs] = [[] as Entry[], context.now()]
     let [sizeBytes, count] = [0, 0]
     if (this.refused.size === 0) this.#lastCall = Infinity
     if (this.#scan === undefined || nowMs >= this.#scan.resumeAtMs) {
-      // A revoked entry is last in `due`, so the order comes from the queue.
+      // The order is taken from the queue, because `revoke` appends entries to `due` out of order.
       const candidates = new Set(queue.entries.filter((entry) => this.due.has(entry)))
       this.#scan = { candidates, blockedFrom: new Map(), resumeAtMs: Infinity }
     }
@@ -274,7 +294,8 @@ export class Link implements QueueReader {
   }
 }
 
-/** A node refuses the resend of a group that is pending in another node's batch, and accepts it once that batch is final. */
+/** Whether a `not-a-group` refusal may be temporary. A node refuses the resend of a group while an earlier copy is
+ *  pending in another node's batch, and accepts the resend once that batch is final. */
 export function isPendingGroup({ mayBeStored }: Entry, { problemCode }: ClientError): boolean {
   return mayBeStored && problemCode === 'not-a-group'
 }

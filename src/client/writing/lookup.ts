@@ -1,4 +1,5 @@
-// Asks a node what has become of messages. With a genesis file, positions are proven (protocol CL11).
+// Looks up the states of messages at a node. With a genesis file, it verifies the positions of final ones (protocol
+// CL11).
 import { heightOfPositionsProof, verifyPositions } from '../../proofs/positions.ts'
 import type { MessageId } from '../../core/types/index.ts'
 import { ClientError } from '../transport/errors.ts'
@@ -20,7 +21,8 @@ export interface KnownState extends Omit<MessageState, 'state'> {
 
 type Position = KnownState & { readonly height: number; readonly index: number }
 
-/** The header `diseq-settled`: as of this block, no message up to `ticket` is pending, and those above `dropped` are final. */
+/** A node's watermark, from the header `diseq-settled` (protocol CL10). As of this block, no message with a ticket up
+ *  to `ticket` is pending. Those of them with a ticket above `dropped` are final; the others may have expired instead. */
 export interface Watermark extends BlockName {
   readonly ticket: number
   readonly dropped: number
@@ -36,7 +38,7 @@ interface Query {
   readonly ids: readonly MessageId[]
   /** Whether positions must be proven, if the client has a genesis file. */
   readonly isProven: boolean
-  /** How long the node may wait for the messages to settle. */
+  /** How long the node may hold the request open while the messages are pending (a long poll). */
   readonly waitMs?: number
 }
 
@@ -44,12 +46,13 @@ export function isFinal(known: KnownState): known is MessageState {
   return known.state === 'final'
 }
 
-/** Whether the node says that the message cannot become final. That proves nothing. */
+/** Whether the node reports that the message cannot become final. The node may be wrong or faulty, so this is only a
+ *  claim. */
 export function isRejected({ state }: Pick<KnownState, 'state'>): boolean {
   return state === 'expired' || state === 'refused'
 }
 
-/** Turns such a state into the node's refusal. */
+/** Turns a node's report that a message is `expired` or `refused` into a ClientError. */
 export function rejectionOf(node: string, { state, reason }: KnownState, index?: number): ClientError {
   const sentence = `${node} reports the message as ${state}${typeof reason === 'string' ? `: ${reason}` : ''}`
   return new ClientError('refused', sentence, { node, index })
@@ -96,7 +99,8 @@ export async function lookUp(
   return { states: states.map(ifProven), watermark }
 }
 
-/** @throws ClientError unless the response has one state for each id, which a cached one would not. */
+/** @throws ClientError unless the response has a valid state for each requested id, in order. This catches a response
+ *  that a proxy has cached for another request. */
 function statesIn(reply: Reply, ids: readonly MessageId[]): readonly KnownState[] {
   const { messages } = bodyOf<{ readonly messages: readonly KnownState[] }>(reply, 'messages')
   const isValid = (each: KnownState, at: number) =>

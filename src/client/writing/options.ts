@@ -30,13 +30,16 @@ export interface SendOptions {
   readonly group?: boolean
 }
 
-/** A key of the options that `sendMany` passes to `send`, which a subclass may override. */
+/** An internal option that tells `send` which `sendMany` the call belongs to. It travels in the options because
+ *  `sendMany` calls the public `send`, which a subclass may override. */
 export const sequenceKey: unique symbol = Symbol('sequence')
 /** An internal option: the lowest block that may contain the messages already, because an earlier run has sent them. */
 export const sinceKey: unique symbol = Symbol('since')
-/** An internal option of `sendMany`: all its arrays are one call of the program, so a retry repeats those that succeeded. */
+/** An internal option of `sendMany`: its arrays are parts of one call by the program. If that call fails, its retry
+ *  also resends the arrays that succeeded, so those must not be refused as duplicates. */
 export const oneCallKey: unique symbol = Symbol('one call')
-/** An internal option of `sendMany`: a signal at which it takes nothing more from its source, but delivers what it has. */
+/** An internal option of `sendMany`: when this signal aborts, it stops reading its source, but still delivers what it
+ *  has read. */
 export const stopKey: unique symbol = Symbol('stop')
 
 export type InternalOptions = SendOptions & {

@@ -16,38 +16,43 @@ import {
   type Reason,
 } from './unknown-outcomes.ts'
 
-/** Limit on the entries that are written and not settled. Later calls wait, because evicting one would lose its order. */
+/** The window: the maximum memory of the entries that have been written but are not final yet. When it is full, later
+ *  calls wait. Old entries cannot be evicted instead, because a resend needs them to keep the order. */
 const windowBytes = 32 * 1024 * 1024
-/** The memory of an entry and of a message, besides their JSON. */
+/** Estimated memory use of an entry and of a message, on top of their JSON. */
 const overheadBytes = { entry: 400, message: 100 } as const
-/** How many expired messages, and how many of failed calls, are remembered. The retry of an older one fails as a duplicate. */
+/** How many messages of failed calls the queue remembers, and likewise how many expired ones. The retry of a message
+ *  that has been evicted fails as a duplicate. */
 const failedMax = 1_000_000
 
-/** What the queue keeps up to date in a link. */
+/** The callbacks by which the queue notifies a link of changes. */
 export interface QueueReader {
   onAdded(entry: Entry): void
   onRemoved(entry: Entry): void
-  /** Pauses have ended early. */
+  /** Called when paused entries may be sent again before their pauses were due to end. */
   onResumed(): void
 }
 
 export class Queue {
   readonly readers = new Set<QueueReader>()
-  /** Messages of successful calls that expired while nobody waited, until a wait or a flush has told the program. */
+  /** Messages that expired after their `send` had succeeded, while no caller waited for them. Each stays here until
+   *  `wait` or `flush` has reported it to the program. */
   readonly expired = new BoundedMap<MessageId, Reason>(failedMax)
   readonly refusesRepeats: boolean
   callCount = 0
-  /** When an entry was last acknowledged or settled, on the client's clock. */
+  /** When an entry was last acknowledged, or a message last became final, on the client's clock. */
   progressAtMs = 0
   readonly #context: CallContext
-  /** In the order of their first writes, which in each namespace is that of the calls. */
+  /** The entries in the window, in the order of their first writes. Within a namespace, that is the order of the
+   *  calls. */
   readonly #written = new Set<Entry>()
   readonly #unwritten = new Set<Entry>()
   #writtenBytes = 0
   readonly #byId = new Map<MessageId | undefined, Entry>()
-  /** The `since` of each message that a failed call may have stored. */
+  /** For each message that a failed call may have stored, the lowest block that may contain it. */
   readonly #failed = new Map<MessageId | undefined, number>()
-  /** The unknown entries of each stopped namespace, until a caller has them checked again. */
+  /** By namespace, the `unknown` entries that have stopped it. A new call there makes `recheck` offer them to the
+   *  nodes again. */
   readonly #stopped = new Map<OrderKey, Set<Entry>>()
 
   constructor(context: CallContext, { repeatsAreRetries }: { readonly repeatsAreRetries: boolean }) {
@@ -98,7 +103,8 @@ export class Queue {
     for (const reader of this.readers) reader.onAdded(entry)
   }
 
-  /** Counts an entry against the window. @returns false if it has to wait. */
+  /** Adds an entry to the window before its first write. @returns false if the window is full, so that the entry must
+   *  wait. */
   admit(entry: Entry): boolean {
     if (this.#written.has(entry)) return true
     if (this.#writtenBytes >= windowBytes) return false
@@ -108,7 +114,8 @@ export class Queue {
     return true
   }
 
-  /** Call after each request that had the entry. It may have been accepted, or have turned out to have no copy. */
+  /** Call after each request that contained the entry. Reports the entry as accepted once it is, or removes it if its
+   *  call has failed and no request can have stored it. */
   afterWrite(entry: Entry, node: string): void {
     if (entry.isAccepted && entry.isNew) {
       this.#accept(entry, node)
@@ -119,8 +126,9 @@ export class Queue {
     for (const caller of entry.callers) if (caller.goal === 'flush') caller.resolve(entry.states)
   }
 
-  /** Records final messages, and retires the entry if none is left open. The anchor must have reached their blocks.
-   *  @param states by the index of their messages. */
+  /** Records final messages, and retires the entry if none of its messages is still pending. The caller must first
+   *  move the anchor to their blocks, so that the sender would notice a rollback of them.
+   *  @param states by message index. */
   settle(entry: Entry, node: string, states: ReadonlyMap<number, MessageState>): void {
     if (!this.has(entry) || states.size === 0) return
     this.progressAtMs = this.#context.now()
@@ -131,18 +139,20 @@ export class Queue {
     else for (const caller of entry.callers) if (states.has(caller.at ?? -1)) caller.resolve(entry.states)
   }
 
-  /** Removes an entry none of whose messages is pending. */
+  /** Removes an entry that has no pending message left, and gives its callers their results. */
   retire(entry: Entry, node: string): void {
     this.#accept(entry, node)
     this.#remove(entry)
     this.progressAtMs = this.#context.now()
     if (entry.callers.size === 0) return
     const isFinal = entry.states.every(({ state }) => state === 'final')
-    // An acknowledgement does not rule out that another node has a copy of one message, which may be sequenced first.
+    // A group can be split although it was acknowledged: another node may have had one of its messages on its own, and
+    // that copy may have been sequenced first.
     const isSplit = isFinal && entry.options.isGroup && !areAdjacent(entry.states)
     const sentence =
       'the messages are final, but not as a group, because one of them was also sent outside it'
-    // A node that lags, or a dishonest one, may not have listed a duplicate that its position shows.
+    // Check for repeats again. A lagging or faulty node may not have listed a duplicate, but its position now reveals
+    // it.
     this.#refuseRepeats(entry, node)
     for (const caller of entry.callers) {
       if (isSplit && caller.at === undefined)
@@ -151,7 +161,8 @@ export class Queue {
     }
   }
 
-  /** Ends one caller's wait. The entry stays, unless no node can have it. */
+  /** Rejects one caller with an error. The entry stays in the queue, unless its `send` call has failed and no request
+   *  can have stored it. */
   leave(entry: Entry, caller: Caller, error: unknown): void {
     const unknownIds = isOutcomeUnknown(error) ? error.ids : undefined
     const ids = entry.isNew ? unknownIds : entry.states.map(({ id }) => id)
@@ -160,20 +171,21 @@ export class Queue {
       this.#noteFailed(entry)
       entry.blocksFlush ||= !(error instanceof Cancelled)
     }
-    // A node also refuses the resend of a split group, whose messages are final.
+    // `not-a-group` does not mean that nothing is stored: a node also answers so if the group was split and its
+    // messages are final.
     const mayBeSplit = error instanceof ClientError && error.problemCode === 'not-a-group'
     const mayBecomeFinal = entry.copies > 0 || entry.earlierSince < Infinity || mayBeSplit
     caller.reject(withOutcome(error, { ids, index, mayBecomeFinal }))
     if (!entry.hasFailed || entry.copies > 0) return
     this.#remove(entry)
-    // A flush that was waiting for the call reports its messages, unless the program has withdrawn them.
+    // A `flush` that waits for this entry gets the same error, unless the program itself cancelled the call.
     for (const other of entry.callers) {
       if (entry.blocksFlush && error instanceof ClientError) other.reject(error)
       else other.resolve(entry.states)
     }
   }
 
-  /** Ends the waits of all its callers. */
+  /** Rejects all of the entry's callers with this error. */
   fail(entry: Entry, error: unknown): void {
     for (const caller of entry.callers) this.leave(entry, caller, error)
   }
@@ -190,15 +202,17 @@ export class Queue {
     const isEmpty = entry.open.length === 0
     const isAffected = ({ goal, at }: Caller) => (at === undefined ? goal !== 'flush' : expired.has(at))
     const ids = idsOf([{ entry, indexes }])
-    // The refusal of a later call with these messages must not say that they were never stored.
+    // Remember that these messages may be stored. If the program sends them again and is refused, that error must not
+    // claim that they were never stored.
     this.remember({ ids, since: entry.since })
     const error = outcomeUnknown(reason, ids)
     for (const caller of entry.callers) if (isEmpty || isAffected(caller)) this.leave(entry, caller, error)
     if (isEmpty) this.#remove(entry)
   }
 
-  /** Fails the calls of an entry that no node takes, and of the entries behind it. Those that may be stored stay in the queue as
-   *  unknown, because a later message must not overtake them. @param cause the refusal of the first entry. */
+  /** Stops a namespace: fails the calls of an entry that no node accepts, and of the entries behind it. Entries that
+   *  may be stored stay in the queue as `unknown`, so that no later message overtakes them.
+   *  @param cause the refusal of the first entry. */
   stop(entries: readonly Entry[], cause: ClientError): void {
     const stored = entries.filter(({ mayBeStored }) => mayBeStored)
     const ids = idsOf(stored.map((entry) => ({ entry, indexes: entry.open })))
@@ -208,7 +222,8 @@ export class Queue {
       const isFirst = entry === entries[0]
       const reason = isFirst ? cause : (withOutcome(cause, {}) as ClientError)
       this.#reportUnknown(entry, entry.open, reason)
-      // A call that no node has acknowledged gets its own refusal, which says that the messages may become final.
+      // If the first entry was never acknowledged, its call gets the node's refusal itself, marked as `mayBecomeFinal`.
+      // The other calls get `outcome-unknown`.
       if (entry.callers.size > 0)
         this.fail(entry, isFirst && entry.isNew ? cause : outcomeUnknown(reason, ids))
       entry.moveTo('unknown')
@@ -216,7 +231,8 @@ export class Queue {
     }
   }
 
-  /** Offers the unknown entries with one of these keys to every node again. So a new call fails only if they are still refused. */
+  /** Offers the `unknown` entries with one of these keys to every node again. A new call in a stopped namespace
+   *  therefore fails only if the nodes still refuse those entries. */
   recheck(keys: readonly OrderKey[]): void {
     for (const key of this.#stopped.size > 0 ? keys : []) {
       for (const entry of this.#stopped.get(key) ?? []) {
@@ -232,7 +248,8 @@ export class Queue {
     for (const entry of this.entries) if (entry.callers.size === 0) this.#remove(entry)
   }
 
-  /** Makes the next call with one of these messages a retry. */
+  /** Records that these messages may be stored, so that the next call with one of them counts as a retry, not as a
+   *  duplicate. */
   remember({ ids, since }: Pick<Entry, 'ids' | 'since'>): void {
     for (const id of ids) this.#failed.set(id, since)
     if (this.#failed.size <= failedMax) return
@@ -247,7 +264,8 @@ export class Queue {
     return this.#context.nodes[0] ?? ''
   }
 
-  /** Makes a message findable, and lets it inherit the age of an equal one that a node may have. */
+  /** Indexes a message by its id. If an earlier call may have stored the same message, the entry inherits that call's
+   *  `since`, so that nodes look far enough back for the earlier copy. */
   #index(entry: Entry, at: number, id: MessageId): void {
     const earlier = this.#byId.get(id)
     if (this.expired.size > 0) this.expired.delete(id)
@@ -268,8 +286,9 @@ export class Queue {
     for (const caller of entry.callers) if (caller.onAccepted !== undefined) this.#tellAccepted(entry, caller)
   }
 
-  /** Withdraws the repeats, because the error says that they are not stored. The entry stays for its other messages, and
-   *  its call leaves no record, so that a retry fails in the same way. */
+  /** Fails the `send` call with `duplicate` if the entry has repeats, and stops sending those, since the error says
+   *  that they were not stored. The entry's other messages stay queued. The call is not remembered as failed, so the
+   *  same call would fail again instead of passing as a retry. */
   #refuseRepeats(entry: Entry, node: string): void {
     const repeats = this.refusesRepeats ? entry.repeats : []
     const call = repeats.length > 0 && [...entry.callers].find(({ onAccepted }) => onAccepted)
@@ -290,14 +309,15 @@ export class Queue {
   #tellAccepted(entry: Entry, caller: Caller): void {
     try {
       caller.onAccepted?.()
-      // The caller gets a copy, because the states change when they settle.
+      // The caller gets a copy, because the queue updates `states` in place when messages become final.
       if (caller.goal === 'acknowledgement') caller.resolve([...entry.states])
     } catch (error) {
       this.leave(entry, caller, error)
     }
   }
 
-  /** Reports the acknowledged messages for which no caller waits, unless that has been done when the entry became unknown.
+  /** Warns that the outcome of acknowledged messages is unknown, if no caller waits for them and so none would get an
+   *  error. An entry that is already `unknown` is not reported again.
    *  @returns the ids for which no caller waits. */
   #reportUnknown(entry: Entry, indexes: readonly number[], { node, message }: Reason): MessageId[] {
     const awaited = new Set([...entry.callers].map(({ at }) => at))
@@ -334,7 +354,7 @@ function costOf({ sizeBytes, ids }: Entry): number {
 
 const noRepeats: ReadonlySet<number> = new Set()
 
-/** The indexes of the ids that have occurred before. */
+/** The indexes of the ids that repeat an earlier id in the same list. */
 function repeatsIn(ids: Entry['ids']): ReadonlySet<number> {
   if (ids.length < 2) return noRepeats
   const [seen, repeats] = [new Set<MessageId>(), new Set<number>()]

@@ -20,7 +20,7 @@ export async function onRefusal(
   parts: readonly Part[],
   error: ClientError,
 ): Promise<'stale' | undefined> {
-  // A resend may not need the quota that it would wait for.
+  // Before waiting for quota, check whether the resent messages are already final, in which case they need none.
   const isResend = parts.some(({ entry }) => entry.mayBeStored)
   if (error instanceof OverQuota && isResend && (await reconcile(link, link.due))) return undefined
   if (error instanceof Busy) return void onThrottled(context, link, parts, error)
@@ -29,7 +29,8 @@ export async function onRefusal(
   const [blamed, index] = blame(parts, error.index)
   if (blamed === undefined) return void halve(link, parts)
   const { entry } = blamed
-  // The refused message may be final or expired, and then the node may take the rest.
+  // The refused message may already be final, or have expired. It then leaves the queue, and the node may accept the
+  // rest.
   if (entry.mayBeStored && (await reconcile(link, link.due))) return undefined
   const own = withOutcome(error, { index }) as ClientError
   if (error.status === 403) link.refuse(alike(link, entry, index), withOutcome(error, {}) as ClientError)
@@ -73,8 +74,9 @@ function withFollowers(link: Link, first: Entry): Entry[] {
   return entries
 }
 
-/** The node lacks room or quota, perhaps only for one namespace. The one that it names waits, or else the largest in the
- *  request, and the others go on. */
+/** Handles a node that lacks pool space or quota, perhaps only for one namespace. Only one namespace of the request is
+ *  paused, and the others continue: that of the message that the node's error names, or else the one with the most
+ *  bytes. */
 function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonly Part[], error: Busy): void {
   const groups = [...Map.groupBy(parts, ({ entry }) => entry.keys.at(-1)).values()]
   const [blamed] = blame(parts, error.index)
@@ -86,7 +88,7 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
   for (const { entry } of group) entry.stuckSinceMs ??= nowMs
   const waitedMs = nowMs - Math.max(first.stuckSinceMs ?? nowMs, link.startedAtMs)
   const isTooLong = waitedMs + error.askedMs > busyTimeoutMs
-  // The quota may cover a smaller request now.
+  // Rather than give up on a long wait, try a smaller request, which the remaining quota may cover.
   if (isTooLong && error instanceof OverQuota && parts.length > 1) {
     halve(link, parts)
     return
@@ -94,13 +96,16 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
   for (const { entry } of group) entry.pause(link.node, nowMs + error.waitMs)
   link.activeAtMs = nowMs + error.waitMs
   if (!isTooLong) return
-  // The index is that of the shared request, and means nothing to a caller.
+  // Remove the error's index: it refers to the combined request, not to any caller's array.
   const refusal = error.index === undefined ? error : new Busy(withOutcome(error, {}) as ClientError, error)
-  // An entry that may be stored stays in the queue after its call, so the calls behind it need an error of their own.
+  // An entry that may be stored stays in the queue after its call fails, and blocks the entries behind it. So those are
+  // refused too, or their calls would wait without an error.
   link.refuse(first.mayBeStored ? withFollowers(link, first) : alike(link, first, undefined), refusal)
 }
 
-/** The node has pruned blocks that may contain some of the entries. An entry that has no copy yet needs only a newer anchor. */
+/** Handles a 410: the node has pruned blocks that the request's `since` covers, so it cannot rule out duplicates.
+ *  Entries that may have a copy in those blocks are refused. If there are none, the anchor was just too old, and the
+ *  link is renewed. */
 async function onTooOld(link: Link, error: TooOldToResend): Promise<'stale' | undefined> {
   const isOld = (entry: Entry) => (entry.copies > 0 ? entry.since : entry.earlierSince) < error.minSince
   const old = [...link.due].filter(isOld)

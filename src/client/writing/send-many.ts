@@ -21,9 +21,10 @@ type Messages = readonly OutgoingMessage[]
 type States = readonly MessageState[]
 type Arrays = AsyncIterable<Messages> | Iterable<Messages>
 
-/** The arrays that are read but not yet yielded may fill a few requests, and there is always room for this many. */
+/** Limits on the arrays that have been read from the source but not yielded yet. Reading pauses only when both are
+ *  reached, so that large arrays are pipelined too. */
 const readAhead = { arrays: 8, bytes: 4 * requestBytesMax } as const
-/** The memory of a waiting call, and the JSON of a message besides its data. */
+/** Estimated memory use of a waiting call, and size of a message's JSON without its data. */
 const overheadBytes = { call: 500, message: 80 } as const
 
 interface Call {
@@ -59,7 +60,7 @@ class ReadAhead {
     this.#send = send
   }
 
-  /** Whether it was stopped before the end of the source. */
+  /** Whether the stop signal aborted before the source had ended. */
   get isCutOff(): boolean {
     return this.#stop?.aborted === true && this.#source !== 'ended'
   }
@@ -79,11 +80,12 @@ class ReadAhead {
     return call
   }
 
-  /** Closes the source, and ignores a failure, which would hide the error that has ended the iteration. */
+  /** Closes the source. An error in doing so is ignored, because it would hide the error that ended the iteration. */
   async close(): Promise<void> {
     if (this.#source === 'ended') return
     const closed = (async () => this.#iterator.return?.())().catch(() => undefined)
-    // A source that is waiting for its next array closes only afterwards, so that is not awaited.
+    // If a `next()` is pending, the source closes only after that has settled, which may take forever. So do not wait
+    // then.
     if (this.#source === 'open') await closed
   }
 
@@ -94,7 +96,7 @@ class ReadAhead {
       this.#source = done === true ? 'ended' : 'open'
       if (done === true || this.isCutOff || this.#sequence.lastCall < Infinity) return undefined
       const messages = listOf(value)
-      // A node refuses an empty request.
+      // An empty array succeeds without a request, which a node would refuse.
       this.#push(messages.length === 0 ? Promise.resolve([]) : this.#send(messages), messages)
     } catch (error) {
       this.#source = 'ended'
@@ -122,17 +124,19 @@ export async function* sendMany(
   callOptionsOf(options)
   const node = sender.context.nodes[0] ?? ''
   const sequence = new CallSequence()
-  // The arrays that have been read ahead end with the call.
+  // Aborts when `sendMany` ends, which cancels the `send` calls of the arrays that were read ahead.
   const ended = childOf(options.signal)
   const stop = options[stopKey]
   const interrupted = childOf(ended.signal, stop).signal
   const callOptions = { ...options, signal: ended.signal, [sequenceKey]: sequence }
   const source = new ReadAhead(arrays, sequence, stop, (messages) => send(messages, callOptions))
   const { calls } = source
-  // The source's next message is not known, and it may be the retry of a failed call.
+  // The error for a cancellation while waiting for the source. The unread messages may repeat those of an earlier
+  // failed call, so `mayBecomeFinal` is true if any failed call may have stored messages.
   const unsent = (signal: AbortSignal) =>
     withOutcome(cancelled(node, signal), { mayBecomeFinal: sender.queue.mayHaveStored() })
-  /** What a retry would repeat, besides `calls`. */
+  /** With `oneCallKey`: the arrays that have succeeded. If the call fails later, the queue must treat their resend as
+   *  a retry. */
   let yielded: Pick<Entry, 'ids' | 'since'>[] = []
   try {
     for (let reading = source.read(); reading !== undefined || calls.length > 0; reading = source.read()) {
@@ -169,8 +173,9 @@ function sizeOf(messages: Messages): number {
   return messages.reduce<number>((sum, message) => sum + sizeOfOne(message), overheadBytes.call)
 }
 
-/** One error for the arrays that were read, of which the first has a duplicate. Later ones may be on their way already, so
- *  it waits for their results. The others are withdrawn. */
+/** Builds one `duplicate` error for all the arrays that were read but not yielded, the first of which has a duplicate.
+ *  Arrays that no request can have stored are withdrawn. For the others it awaits the result, so that the error lists
+ *  what was stored. */
 async function allDuplicatesOf(
   node: string,
   calls: readonly Call[],
@@ -192,7 +197,8 @@ async function allDuplicatesOf(
     const own = isDuplicateError(error) ? error : undefined
     outcome.mayBecomeFinal ||= own?.mayBecomeFinal === true
     for (const at of own?.duplicates ?? []) outcome.duplicates.push(start + at)
-    // An array whose outcome is unknown counts as stored, so that nobody sends it again with new timestamps.
+    // An array whose outcome is unknown is listed as stored. Otherwise the program might send it again with new
+    // timestamps, and both versions could become final.
     for (const at of own?.stored ?? (entry?.copies ? entry.ids.keys() : [])) {
       outcome.stored.push(start + at)
       outcome.ids.push(entry?.states[at]?.id as MessageId)

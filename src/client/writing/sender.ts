@@ -1,17 +1,8 @@
-// The sender delivers a client's messages in order, although nodes fail (protocol O5, CL13). Its parts are:
+// The sender delivers a client's messages in order, even when nodes fail (protocol O5, CL13). README.md explains its
+// model and terms: queue, link, lane, anchor, ticket and watermark.
 //
-//   queue   Holds one entry for each call of `send`, until the messages are final or have expired.
-//   link    A connection to one run of one node. Its writer posts the queue from the head, and its watcher asks what is final.
-//   lane    Keeps one link open. After any failure it opens the next, which starts at the head of the queue again.
-//   anchor  The latest final block that the client has seen. A write names it, so that no node sequences a resend twice.
-//
-// An acknowledgement has a ticket, which is a sequence number. A node's watermark says up to which ticket it has settled all.
-//
-// A message has one of three outcomes: final; never stored, if no request can have stored it; or else unknown. The sender does
-// not guess what has become of an unknown message. It stops the namespace until the message is final, has expired, or is accepted.
-//
-// Callers only add an entry and wait. Their timeouts cancel no request, so recovery goes on without them (CL2). Only waiting
-// callers keep the process alive.
+// A caller only adds an entry to the queue and waits. Its timeout ends that wait but cancels no request, so delivery
+// continues in the background (CL2). The sender keeps the process alive only while a caller waits.
 import type { MessageId } from '../../core/types/index.ts'
 import { timerMaxMs } from '../transport/durations.ts'
 import { ClientError, cancelled, deadlinePassed, withOutcome } from '../transport/errors.ts'
@@ -35,18 +26,18 @@ type Timer = ReturnType<typeof setTimeout>
 interface Wait extends Pick<Caller, 'goal' | 'at'> {
   readonly signal?: AbortSignal | undefined
   readonly timeoutMs?: number
-  /** Set for the call that has made the entry. */
+  /** The options of the `send` call that created the entry; absent for a later `wait` or `flush`. */
   readonly call?: CallOptions
 }
 
-/** Running calls that have yet to queue their messages. */
+/** Calls that began before a `flush` but have not queued all their messages yet, such as a running `sendMany`. */
 export interface EarlierCalls {
   readonly ended: Promise<void>
-  /** Those of their messages that are known so far. */
+  /** The messages that those calls have been given so far and have not queued yet. */
   readonly unqueued: () => readonly OutgoingMessage[]
 }
 
-/** How often the sender looks after its links while the queue has entries. */
+/** Interval at which the sender wakes its watchers and checks for stalled links, while the queue has entries. */
 const tickMs = 200
 
 export class Sender implements Sending {
@@ -56,17 +47,20 @@ export class Sender implements Sending {
   readonly isSpread: boolean
   readonly #failures: Failures
   readonly #lanes: readonly Lane[]
-  /** The running flushes that also wait for new entries. */
+  /** A callback for each `flush` that is waiting for `EarlierCalls`. It adds each new entry to those that the flush
+   *  awaits. */
   readonly #flushes = new Set<(entry: Entry) => void>()
   #callerCount = 0
   #waitingSinceMs = 0
   /** When the queue last had entries. */
   #neededAtMs = 0
   #ticker: Timer | undefined
-  /** Aborts when the first caller comes or the last one leaves. Only a pause creates it. */
+  /** Aborts when the first caller starts waiting or the last one stops, so that `#pause` can switch between a timer
+   *  that keeps the process alive and one that does not. Created on demand. */
   #attendance: AbortController | undefined
 
-  /** @param sets makes every wait end with a proof. @throws RangeError, TypeError for an invalid option. */
+  /** @param sets the verified validator sets, if the client has a genesis file. Finality must then be proven.
+   *  @throws RangeError, TypeError for an invalid option. */
   constructor(context: CallContext, options: ClientOptions, sets: KnownSets | undefined) {
     const { isSpread, fanout = 1, repeatsAreRetries = false } = options
     if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
@@ -121,7 +115,8 @@ export class Sender implements Sending {
     return sent
   }
 
-  /** Waits for a message that a node may have from this client. Undefined if it is not in the queue, or is withdrawn. */
+  /** Waits until a message that this client has sent is final. Returns undefined if the message is not in the queue,
+   *  no request can have stored it yet, or it gets withdrawn. */
   async follow(id: string, { signal }: Pick<Wait, 'signal'>): Promise<MessageState | undefined> {
     const expiry = this.queue.expired.get(id as MessageId)
     if (expiry !== undefined) throw outcomeUnknown(expiry, [id as MessageId])
@@ -138,13 +133,15 @@ export class Sender implements Sending {
     earlier?: EarlierCalls,
   ): Promise<void> {
     const { context, queue } = this
-    // The entry of a failed call is in the queue only while a node may have it.
+    // Wait for every entry except those whose call was cancelled before any acknowledgement. The entry of another
+    // failed call is still in the queue only if a node may have stored it.
     const entries = queue.entries.filter(({ blocksFlush, hasFailed }) => blocksFlush || !hasFailed)
     if (entries.length === 0 && queue.expired.size === 0 && !earlier) return
-    // Another flush may end first, and clear these.
+    // Copy the expired ids now, because a concurrent `flush` may finish first and clear them.
     const expiredBefore = [...queue.expired.keys()]
     const [call, startMs] = [childOf(signal), context.now()]
-    // A stalled node must be replaced before the wait ends, however short `busyTimeoutMs` is.
+    // The flush gives up after this long without progress. Even with a short `busyTimeoutMs`, that must leave the lane
+    // time to replace a stalled node.
     const idleMaxMs = Math.max(context.busyTimeoutMs, 2 * patienceMs)
     const isOver = (nowMs: number) =>
       nowMs - startMs >= timeoutMs || nowMs - Math.max(startMs, queue.progressAtMs) > idleMaxMs
@@ -185,7 +182,7 @@ export class Sender implements Sending {
     throw new ClientError(code, `${what}: ${message}`, { node, ids, cause })
   }
 
-  /** Stops working for the entries that nobody waits for. */
+  /** Drops the entries that no caller waits for, and stops the lanes if none remain. */
   abandon(): void {
     this.queue.clear()
     if (this.queue.isEmpty) for (const lane of this.#lanes) lane.stop()
@@ -226,7 +223,8 @@ export class Sender implements Sending {
         },
       }
       entry.callers.add(caller)
-      // A new caller gets a full `busyTimeoutMs`, but polling must not keep an entry from becoming unknown.
+      // Restart the entry's `busyTimeoutMs` for the new caller, unless a node has refused the entry for another reason
+      // than load. Otherwise a program that polls would keep a refused entry from ever becoming `unknown`.
       if (!entry.refusals || entry.lastingRefusals.length === 0) entry.stuckSinceMs = undefined
       if (call === undefined) entry.askedAt = this.queue.callCount++
       this.queue.recheck(entry.keys)
@@ -280,7 +278,8 @@ export class Sender implements Sending {
         queue.fail(entry, new ClientError('busy', sentence, { node: this.#node }))
     }
     if (!queue.isEmpty) this.#neededAtMs = performance.now()
-    // A handshake outlasts the call that has started it, or calls with a short timeout would never get a link.
+    // A handshake may continue for `patienceMs` after the queue has emptied. Otherwise calls with a very short timeout
+    // would cancel every handshake, and never get a link.
     const connecting = this.#lanes.filter(({ isConnecting }) => isConnecting)
     if (!queue.isEmpty || (connecting.length > 0 && performance.now() - this.#neededAtMs < patienceMs)) return
     for (const lane of connecting) lane.stop()

@@ -22,12 +22,14 @@ const backlogIdsMin = 100
 /** A node's states for an entry's messages, by their index. */
 type StatesByIndex = ReadonlyMap<number, KnownState>
 
-/** A lookup of awaited entries is held this long at most, because entries that are acknowledged meanwhile wait for its end. */
+/** Maximum time for which a node holds a lookup open (a long poll). It is short, because entries that are acknowledged
+ *  meanwhile are looked up only after it returns. */
 const holdMs = 1_000
-/** Entries that nobody awaits are checked after a quarter of the oldest one's age, within these limits. */
+/** Bounds on the interval between sweeps, which check the entries that no caller waits for. The interval is a quarter
+ *  of the time for which the oldest entry has been at the head. */
 const sweepMs = { min: 150, max: 2_000 } as const
 
-/** Runs until the link ends. The sender rings its bell at every tick. @throws ClientError if the node fails. */
+/** Runs until the link ends. The sender wakes it at every tick. @throws ClientError if the node fails. */
 export async function watch(link: Link): Promise<undefined> {
   const { now } = link.sending.context
   let [sweptAtMs, isWatermarkLate] = [performance.now(), false]
@@ -40,7 +42,8 @@ export async function watch(link: Link): Promise<undefined> {
       isWatermarkLate = await sweep(link, isWatermarkLate)
       sweptAtMs = performance.now()
     }
-    // A node that has no room to hold a request responds at once.
+    // An overloaded node answers a long poll at once. If that answer brought nothing new, wait for the next tick, to
+    // avoid a busy loop.
     const isHeld = performance.now() - askedAtMs >= pollMs
     const isNews = hasProgress || link.activeAtMs !== activeAtMs || awaited.length === 0
     const isAwaited = firstOf(link, (entry) => link.isAwaited(entry)) !== undefined
@@ -49,15 +52,17 @@ export async function watch(link: Link): Promise<undefined> {
   return undefined
 }
 
-/** Asks a new link's node about the entries that callers await, which need no resend if they are final. */
+/** Before a new link resends anything, looks up the acknowledged entries that callers wait for. Final ones need no
+ *  resend. */
 export async function askAboutAwaited(link: Link): Promise<void> {
   const parts = partsOf(link.due, (entry) => entry.state === 'acknowledged' && link.isAwaited(entry))
   if (parts.length > 0) await ask(link, parts, { isAwaited: true })
 }
 
-/** Retires the entries that nobody awaits. Without a genesis file, the watermark covers them at no cost. It is shared by
- *  all of the node's clients, so another's message can hold it back.
- *  @returns whether it is late in that way, so that the next sweep should ask by id. */
+/** Retires the final entries that no caller waits for. Without a genesis file, the node's watermark shows which are
+ *  final, with no lookup. But the watermark covers all of the node's clients, so another client's pending message can
+ *  hold it back.
+ *  @returns whether the watermark is lagging in that way, so that the next sweep should look entries up by id. */
 export async function sweep(link: Link, isWatermarkLate = false): Promise<boolean> {
   const { context } = link.sending
   const isUnawaited = (entry: Entry) => !link.isAwaited(entry)
@@ -110,7 +115,7 @@ function firstOf({ held }: Link, isWanted: (entry: Entry) => boolean): Entry | u
   return undefined
 }
 
-/** The open messages of the first entries that fit into one lookup. */
+/** The pending messages of the first wanted entries, as many as fit into one lookup. */
 function partsOf(entries: Iterable<Entry>, isWanted: (entry: Entry) => boolean): Part[] {
   const parts: Part[] = []
   let room = maxMessagesPerRequest
@@ -149,7 +154,8 @@ async function ask(
       if (others.some(([at, known]) => isRejected(known) || entry.isExpired(at, anchor.height)))
         rejected.push(entry)
       if (others.some(([, { state }]) => state === 'unknown')) missing.push(entry)
-      // Positions without a proof must never reach a caller, who may begin to wait at any time.
+      // Unproven positions must never reach a caller, and one may start waiting at any time. So they are recorded only
+      // if they retire the whole entry while nobody waits for it.
       if (finals.size === 0 || (!isProven && (others.length > 0 || link.isAwaited(entry)))) continue
       if (entry === link.held.keys().next().value && others.length > 0) link.headSinceMs = context.now()
       hasProgress = true
@@ -162,8 +168,9 @@ async function ask(
   return hasProgress
 }
 
-/** Decides about entries that may be stored, after a sign that they will not become final (protocol CL13). Final messages are
- *  settled, and expired ones leave the queue as unknown. If the node rejects any other, that counts as its refusal.
+/** Looks up entries that may be stored, after a refusal or an expiry has suggested that they will not become final
+ *  (protocol CL13). Final messages are recorded, and expired ones leave the queue with an unknown outcome. If the node
+ *  reports any other message as rejected, that counts as its refusal of the entry.
  *  @returns whether any message has left the queue. @throws ClientError if the node fails. */
 export async function reconcile(link: Link, entries: Iterable<Entry>): Promise<boolean> {
   const { queue, anchor } = link.sending
@@ -191,11 +198,14 @@ export async function reconcile(link: Link, entries: Iterable<Entry>): Promise<b
   return hasProgress
 }
 
-/** @param pruned the node's refusal to prove the messages that it reports as final. */
+/** Marks the entry as refused by this node, if the node rejects one of its pending messages or cannot prove one to be
+ *  final.
+ *  @param pruned the node's error, if it has pruned the blocks that it would need for that proof. */
 function revokeIfRejected(link: Link, entry: Entry, states: StatesByIndex, pruned?: ClientError): void {
   for (const [at, known] of states) {
     if (!entry.isOpen(at) || !(isRejected(known) || isFinal(known))) continue
-    // A duplicate is older than its call. A node that has pruned its id too would sequence it again, unless the resend says so.
+    // The original of a duplicate predates this call, and may be in any block. So resends must say `since=1`. Otherwise
+    // a node that has also pruned the original's id would sequence the message again.
     if (pruned && link.hasPruned && entry.states[at]?.isDuplicate) entry.noteEarlierCopy(at, 1)
     link.revoke(entry, pruned ?? rejectionOf(link.node, known, at))
   }
@@ -230,7 +240,8 @@ function noteProgress(link: Link, retire: () => void): void {
   link.hasSettled = true
 }
 
-/** A resend repairs a single loss. After two losses per node, the error is no longer transient, so the waiting calls fail. */
+/** The error for an entry that a node acknowledged and then lost. At first it is transient, so the entry is resent.
+ *  Once the losses reach twice the number of nodes, it is a refusal, so that the waiting calls fail. */
 function lossOf({ node, sending }: Link, entry: Entry): ClientError {
   const isRepeated = ++entry.lossCount >= 2 * sending.context.nodes.length
   return new ClientError(

@@ -22,10 +22,12 @@ import { isAfterFailure, type Link, patienceMs, requestBytesMax, shakeHands } fr
 import { lookUp, watermarkOf } from './lookup.ts'
 import { onRefusal } from './refusals.ts'
 
-/** After this time without traffic, the anchor is too old to say how old a new message is. */
+/** After this long without traffic, the anchor is refreshed before the next write. A stale anchor gives new messages a
+ *  low `since`, which a node that prunes blocks may refuse. */
 const idleMs = 10_000
 
-/** Why a link ends although its node has not failed: it needs a newer anchor, or another node should get its turn. */
+/** Why a link ends although its node has not failed. `stale`: the anchor must be refreshed. `refused`: another node
+ *  should be tried. */
 export type Leaving = 'stale' | 'refused'
 
 /** Runs until the link must end. @throws ClientError if the node fails. */
@@ -50,7 +52,8 @@ async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined
   const { now, sleep, nodes } = link.sending.context
   if (link.refused.size > 0) return 'refused'
   if (resumeAtMs === Infinity) return void (await link.writerBell.wait())
-  // Another node may recover during a long pause, so the link does not wait that out.
+  // If the pause is long and there are other nodes, end the link instead of waiting, because one of them may accept the
+  // entry sooner.
   const leaveAtMs =
     resumeAtMs - now() > patienceMs && nodes.length > 1 ? link.startedAtMs + 4 * pollMs : Infinity
   if (now() >= leaveAtMs) return 'refused'
@@ -68,20 +71,22 @@ function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | u
   })
 }
 
-/** A message keeps the age that the anchor gives its first write, and a pruning node refuses one that looks old. */
+/** Whether to refresh the anchor before a message's first write. That write fixes the message's `since` for all
+ *  resends, and a node that prunes blocks refuses a `since` that is too old. */
 function mayHaveOldAnchor({ hasAcknowledged, isAtTip, activeAtMs, sending }: Link): boolean {
   return (hasAcknowledged && !isAtTip) || sending.context.now() - activeAtMs > idleMs
 }
 
-/** Lets the callers that were just woken make their next calls, so that those share a request. A result takes a few
- *  microtasks to reach a program, and a timer would cost a sequential one a millisecond per call. */
+/** Yields for a few microtasks, so that callers whose calls have just resolved can make their next ones, which then
+ *  share a request. A timer would do that too, but would add a millisecond to every call of a sequential program. */
 async function yieldToCallers(): Promise<void> {
   for (let turn = 0; turn < 16; turn++) await undefined
 }
 
-/** Keeps new plain messages from a node that could take a repeat for a new message. A call that has ended needs no
- *  verdict, and holding its messages back would block later calls without a limit.
- *  @returns whether it has done so for one of `entries`. */
+/** Withholds new unsigned messages from a node that may lack the latest blocks, because it could accept a duplicate as
+ *  new. Entries whose call has already failed are exempt: nobody would get their `duplicate` error, and withholding
+ *  them would block later calls indefinitely.
+ *  @returns whether one of `entries` was withheld. */
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
   const { node, isAtTip, sending } = link
   const needsVerdict = ({ isNew, hasFailed, plain }: Entry) => isNew && !hasFailed && plain.length > 0
@@ -116,7 +121,8 @@ async function post(context: OneNode, link: Link, entries: readonly Entry[]): Pr
   return refusal && onRefusal(context, link, parts, refusal.error)
 }
 
-/** One HTTP request. From its start the node may have the messages, unless that node itself refuses them. */
+/** Sends one HTTP request. Once it has started, the messages count as possibly stored, unless the outcome proves
+ *  otherwise: no connection was made, or the link's own node refused them. */
 async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): Promise<ReceivedReply> {
   const { queue, anchor } = link.sending
   const texts: string[] = []
@@ -136,7 +142,8 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
       outcome = { mayBeStored: !(error instanceof ClientError && isUnsent(error)) }
       throw error
     })
-    // The client has not seen the response to the proxy's earlier attempt.
+    // A proxy has sent this request twice. The first attempt's response was lost, so it counts as one more possible
+    // copy.
     if (reply.isRepeated) for (const { entry } of parts) entry.copies += 1
     if (reply.status >= 300) {
       outcome = { mayBeStored: mayHaveStored(link, reply) }
@@ -156,8 +163,9 @@ async function postOnce(context: OneNode, link: Link, parts: readonly Part[]): P
   }
 }
 
-/** A proxy may have tried the link's node before it sent its own error, or another node's. A size limit is the exception,
- *  because it applies to every attempt. The node itself may have stored a part before a 503, and all before a 408. */
+/** Whether the messages may be stored despite an error response. If the response is not from the link's node, a proxy
+ *  may have tried that node first; only a 413 rules that out, because a size limit applies to every attempt. If it is
+ *  from the link's node, that node may have stored some messages before a 503, or all of them before a 408. */
 function mayHaveStored(link: Link, { nodeId, status, body }: Reply): boolean {
   if (nodeId !== link.nodeId) return status !== 413
   const isRefusal = status >= 400 && status < 500 && status !== 408
@@ -172,7 +180,8 @@ function duplicatesByPart({ endpoints }: OneNode, reply: Reply, parts: readonly 
     reply,
     'ids',
   )
-  // The test doubles that programs pass as `fetch` name no chain, and make up names that cannot pass for ids.
+  // Programs may pass a mock `fetch` in their tests. Its ids are accepted if it reports no genesis hash, and they do
+  // not look like real ids.
   const isMadeUp = (id: unknown) =>
     endpoints.genesisHash === undefined && typeof id === 'string' && !isHexOf(id, 32)
   const known = new Set(Array.isArray(duplicates) ? duplicates : [])
@@ -193,7 +202,8 @@ function duplicatesByPart({ endpoints }: OneNode, reply: Reply, parts: readonly 
   )
 }
 
-/** A duplicate may be the client's own copy. It is not if it was final before the first attempt, so this looks those up. */
+/** After a resend, a message that the node lists as a duplicate may be the client's own earlier copy. This looks up
+ *  the positions of such messages: one that was final before the first attempt is a real duplicate. */
 async function findEarlierCopies(
   context: OneNode,
   { sending: { anchor } }: Link,
