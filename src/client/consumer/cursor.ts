@@ -11,7 +11,7 @@ import {
   trustCheckpoint,
 } from '../../proofs/index.ts'
 import { selectionOf, textsOf } from '../../proofs/selection.ts'
-import { type Anchor, anchorOf } from './heights.ts'
+import { type ReaderAnchor, anchorOf } from './heights.ts'
 
 const cursorType = 'diseq/1/cursor'
 
@@ -134,7 +134,7 @@ export function positionOf(given: Trust, subject: Subject, stored: unknown): Pos
 }
 
 /** The cursor's anchor, or the trusted checkpoint if that is later. */
-export function anchorAt({ cursor, trust }: Position, given: Trust): Anchor {
+export function anchorAt({ cursor, trust }: Position, given: Trust): ReaderAnchor {
   return anchorOf((given.checkpoint?.height ?? 0) > cursor.checkpoint.height ? given : trust)
 }
 

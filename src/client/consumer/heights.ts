@@ -32,19 +32,19 @@ const proofTimeoutMs = 10_000
 const headersPerProof = 100
 
 /** A block that a reader has verified, and the trust with which to verify later ones. */
-export interface Anchor {
+export interface ReaderAnchor {
   readonly trust: Trust
   readonly block: TrustedBlock
 }
 
-export function anchorOf(trust: Trust): Anchor {
+export function anchorOf(trust: Trust): ReaderAnchor {
   return { trust, block: trust.checkpoint ?? genesisBlock(trust) }
 }
 
 /** The latest block that any node can prove. @throws as `latestOf` */
 export function provenLatest(
   context: CallContext,
-  anchor: Anchor,
+  anchor: ReaderAnchor,
   known?: KnownBlock,
   catchUp?: CatchUp,
 ): Promise<Latest> {
@@ -65,7 +65,7 @@ export function provenLatest(
  *  @throws ClientError if the call is cancelled. */
 export async function provenReports(
   context: CallContext,
-  anchor: Anchor,
+  anchor: ReaderAnchor,
   claims: readonly Report[],
 ): Promise<Survey<Report>> {
   const [answers, errors] = [[] as Report[], [] as ClientError[]]
@@ -87,7 +87,7 @@ export async function provenReports(
  *  as reported. @throws ClientError */
 export async function provenHeight(
   context: OneNode,
-  { trust, block }: Anchor,
+  { trust, block }: ReaderAnchor,
   report: Report,
 ): Promise<number> {
   const { node } = context
@@ -127,7 +127,11 @@ interface Start {
 /** The last proven block before `start`, so that a reader needs no earlier one. It is the anchor itself if the nodes
  *  prove none after that, and an earlier block than necessary if they are behind. Searches backwards from the latest.
  *  @throws ClientError if no node responds. */
-export async function anchorBefore(context: CallContext, anchor: Anchor, start: Start): Promise<Anchor> {
+export async function anchorBefore(
+  context: CallContext,
+  anchor: ReaderAnchor,
+  start: Start,
+): Promise<ReaderAnchor> {
   const { from, since, to = Infinity } = start
   const isBefore = ({ height, time }: TrustedBlock) => height < to && (height < from || time < since)
   if (!isBefore({ ...anchor.block, height: anchor.block.height + 1 })) return anchor

@@ -3,7 +3,7 @@
 import { Cancelled } from '../transport/errors.ts'
 import type { CallContext } from '../transport/options.ts'
 import { survey } from '../reading/latest.ts'
-import { type Anchor, provenReports } from './heights.ts'
+import { type ReaderAnchor, provenReports } from './heights.ts'
 
 export class Lag {
   readonly #context: CallContext
@@ -20,7 +20,7 @@ export class Lag {
   }
 
   /** The lag after a page. @param reported by the node that served it. */
-  async afterPage(end: Anchor, reported: number | undefined): Promise<number | undefined> {
+  async afterPage(end: ReaderAnchor, reported: number | undefined): Promise<number | undefined> {
     const { height } = end.block
     if (reported === 0 && height < this.#to && this.#context.nodes.length > 1)
       this.#latest ??= await this.#highestAbove(end)
@@ -39,7 +39,7 @@ export class Lag {
   }
 
   /** Only a proven height counts, or one faulty node could keep the consumer from ever catching up. */
-  async #highestAbove(end: Anchor): Promise<number> {
+  async #highestAbove(end: ReaderAnchor): Promise<number> {
     try {
       const claims = (await survey(this.#context)).answers.filter(({ height }) => height > end.block.height)
       const { answers } = await provenReports(this.#context, end, claims)

@@ -21,7 +21,7 @@ import { protocolOfSpans } from '../../core/sequencing/spans.ts'
 import { Contact } from './contact.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
 import type { Headers } from './fork-watch.ts'
-import { type Anchor, anchorOf, provenLatest } from './heights.ts'
+import { type ReaderAnchor, anchorOf, provenLatest } from './heights.ts'
 import { Lag } from './lag.ts'
 import type { FollowerOptions } from './options.ts'
 import { type GiveUp, lagWatch, PageFetcher, type PageReader } from './page-fetcher.ts'
@@ -209,7 +209,7 @@ export async function* stepsAfter(
 const overloadMaxMs = 60_000
 
 /** 0 if `context.signal` aborts first. */
-async function latestHeight(context: CallContext, anchor: Anchor, known: KnownBlock): Promise<number> {
+async function latestHeight(context: CallContext, anchor: ReaderAnchor, known: KnownBlock): Promise<number> {
   const pauseAfter = (error: ClientError) =>
     error instanceof Busy ? Math.max(hedgeMs, pausedMs(context, error.node)) : undefined
   const catchUp = new CatchUp()

@@ -10,7 +10,7 @@ import { childOf } from '../transport/signals.ts'
 import { idOf } from '../json/outgoing.ts'
 import type { FollowedBlock } from '../json/replies.ts'
 import { followBlocks } from '../reading/stream.ts'
-import type { Anchor } from './heights.ts'
+import type { ReaderAnchor } from './heights.ts'
 import { LightClient } from './light-client.ts'
 import type { FollowerOptions } from './options.ts'
 
@@ -44,7 +44,7 @@ export function provenBlock(
 /** Yields the blocks from `from` to `to`, as `Client.stream` does. @param anchor a block before `from`. */
 export async function* followWholeBlocks(
   options: Omit<FollowerOptions, 'trust'>,
-  { trust, block: checkpoint }: Anchor,
+  { trust, block: checkpoint }: ReaderAnchor,
   { from, to, signal }: { readonly from: number; readonly to: number; readonly signal: AbortSignal },
 ): AsyncGenerator<FollowedBlock> {
   const stop = childOf(signal)

@@ -20,7 +20,7 @@ import {
 import { latestOf } from '../reading/latest.ts'
 import { isHexOf } from '../../core/codec/index.ts'
 import { startOf as positionAt } from '../consumer/cursor.ts'
-import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../consumer/heights.ts'
+import { type ReaderAnchor, anchorBefore, anchorOf, provenLatest } from '../consumer/heights.ts'
 import { LightClient } from '../consumer/index.ts'
 import { stepsAfter } from '../consumer/pages.ts'
 import {
@@ -448,7 +448,7 @@ async function blockAt(
 async function startOfRounds(
   options: SealedReaderOptions,
   time: number,
-): Promise<Anchor & { readonly from: number }> {
+): Promise<ReaderAnchor & { readonly from: number }> {
   const first = anchorOf(options.trust)
   if (first.block.height > 0 && first.block.time >= time)
     throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')

@@ -24,7 +24,7 @@ export interface BlockName {
 /** The node responds, but has not reached the anchor. */
 export class LacksAnchor extends ClientError {}
 
-export class Anchor {
+export class SenderAnchor {
   /** Present if the client has a genesis file. */
   readonly sets: KnownSets | undefined
   /** The block, and the node instance that reported it. That instance need not be checked for the block again: a

@@ -78,7 +78,7 @@ export class Failures {
    *  one. */
   #failCalls(link: Link | undefined): unknown {
     const { queue, isSpread } = this.#sending
-    const [stops, stopsByKey, told] = [new Set<Stop>(), new Map<OrderKey, Stop>(), new Set<unknown>()]
+    const [stops, stopsByKey, calledBack] = [new Set<Stop>(), new Map<OrderKey, Stop>(), new Set<unknown>()]
     let thrown: unknown
     for (const entry of queue.entries) {
       let stop = link?.held.has(entry)
@@ -86,7 +86,7 @@ export class Failures {
         : entry.keys.map((key) => stopsByKey.get(key)).find(Boolean)
       if (stop?.isOverQuota && entry.options.onOverQuota !== undefined && entry.isNew) continue
       if (stop === undefined) {
-        const verdict = this.#verdictOn(entry, told)
+        const verdict = this.#verdictOn(entry, calledBack)
         if (verdict === undefined) continue
         if (entry.callers.size > 0) thrown = verdict.cause
         if (!entry.mayBeStored || entry.lastingRefusals.length === 0) {
@@ -104,10 +104,10 @@ export class Failures {
   }
 
   /** The error with which the entry fails; undefined while some node may still accept it. */
-  #verdictOn(entry: Entry, told: Set<unknown>): Omit<Stop, 'entries'> | undefined {
+  #verdictOn(entry: Entry, calledBack: Set<unknown>): Omit<Stop, 'entries'> | undefined {
     if (entry.callers.size === 0 && !entry.refusals?.size) return undefined
     const errors = this.#errorsOf(entry)
-    if (!errors.every((error) => error !== undefined) || this.#awaitsQuota(entry, errors, told))
+    if (!errors.every((error) => error !== undefined) || this.#awaitsQuota(entry, errors, calledBack))
       return undefined
     const lasting = entry.lastingRefusals
     // An entry that is already `unknown` and is still refused fails at once: it does not get another `busyTimeoutMs`.
@@ -127,8 +127,8 @@ export class Failures {
   }
 
   /** Whether the call waits for a quota to refill without a time limit, because it has an `onOverQuota` callback.
-   *  @param told the callbacks already called in this pass, so that one shared by several entries is called only once. */
-  #awaitsQuota(entry: Entry, errors: readonly ClientError[], told: Set<unknown>): boolean {
+   *  @param calledBack the callbacks already called in this pass, so that one shared by several entries is called only once. */
+  #awaitsQuota(entry: Entry, errors: readonly ClientError[], calledBack: Set<unknown>): boolean {
     const { onOverQuota } = entry.options
     const [soonest] = errors
       .filter((error) => error instanceof OverQuota)
@@ -136,8 +136,8 @@ export class Failures {
     if (onOverQuota === undefined || soonest === undefined || entry.callers.size === 0) return false
     if (this.#isInTime(entry, soonest)) return true
     try {
-      if (!told.has(onOverQuota)) onOverQuota(soonest)
-      told.add(onOverQuota)
+      if (!calledBack.has(onOverQuota)) onOverQuota(soonest)
+      calledBack.add(onOverQuota)
       entry.refusals = entry.stuckSinceMs = undefined
     } catch (error) {
       this.#sending.queue.fail(entry, error)

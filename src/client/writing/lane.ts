@@ -10,7 +10,7 @@ import type { Entry } from './entry.ts'
 import type { Failures } from './failures.ts'
 import { type Handshake, Link, patienceMs, type Sending, shakeHands } from './link.ts'
 import { askAboutAwaited, sweep, watch } from './watcher.ts'
-import { type Leaving, write } from './writer.ts'
+import { type LinkEnd, write } from './writer.ts'
 
 /** Upper limit of the stall timeout, after which a link whose oldest entry is still pending is replaced. The timeout
  *  doubles each time, because the whole chain may have halted, and then changing nodes does not help. */
@@ -23,7 +23,7 @@ const backgroundPauses = 8
 /** The number of running handshakes that no caller waits for, across all clients in the process. They run one at a
  *  time, because a pending request keeps the process alive: if handshakes with unresponsive nodes overlapped, it could
  *  never exit. */
-let unattendedHandshakes = 0
+let backgroundHandshakes = 0
 
 interface LaneOptions {
   readonly failures: Failures
@@ -130,7 +130,7 @@ export class Lane {
     // While no caller waits, `sleep` does not keep the process alive. So a program that has nothing else to do exits
     // here.
     if (!isUrgent()) await sleep(0)
-    while (!isUrgent() && unattendedHandshakes > 0) await sleep(pollMs)
+    while (!isUrgent() && backgroundHandshakes > 0) await sleep(pollMs)
     if (this.#sending.queue.isEmpty) return undefined
     const nowMs = now()
     const waitMsOf = (node: string) => Math.max(0, (this.#retryAtMs.get(node) ?? 0) - nowMs)
@@ -149,18 +149,18 @@ export class Lane {
   }
 
   /** Opens a link, and runs it until it ends. @throws ClientError if the node fails. */
-  async #use(node: string): Promise<Leaving | undefined> {
+  async #use(node: string): Promise<LinkEnd | undefined> {
     const { context, anchor } = this.#sending
     this.#attempt = new AbortController()
     const { signal } = this.#attempt
     const shake = () =>
       unlessFrozen({ ...context, signal }, node, (own) => shakeHands(own, anchor, this.#avoided))
-    const unattended = Number(this.#next === undefined && !this.#options.isUrgent())
-    unattendedHandshakes += unattended
+    const background = Number(this.#next === undefined && !this.#options.isUrgent())
+    backgroundHandshakes += background
     const handshake = await Promise.resolve(
       this.#next ?? context.endpoints.inTurn(node, signal, shake),
     ).finally(() => {
-      unattendedHandshakes -= unattended
+      backgroundHandshakes -= background
     })
     const left = this.#left.get(node)
     const earlier = left?.nodeId === handshake.nodeId ? left : undefined
@@ -180,7 +180,7 @@ export class Lane {
   /** Handles the end of a link or a failed handshake: chooses the next address, and fails the calls that no node can
    *  serve.
    *  @returns the error given to those calls, if any. */
-  #onEnd(node: string, link: Link | undefined, result: Leaving | ClientError | undefined): unknown {
+  #onEnd(node: string, link: Link | undefined, result: LinkEnd | ClientError | undefined): unknown {
     const { context } = this.#sending
     const { failures } = this.#options
     const error = result instanceof ClientError ? result : undefined

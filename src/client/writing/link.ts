@@ -10,7 +10,7 @@ import { bodyOf } from '../transport/exchange.ts'
 import type { CallContext, OneNode } from '../transport/options.ts'
 import { unlessFrozen } from '../transport/probes.ts'
 import { childOf } from '../transport/signals.ts'
-import type { Anchor } from './anchor.ts'
+import type { SenderAnchor } from './anchor.ts'
 import type { Entry, OrderKey } from './entry.ts'
 import { maxMessagesPerRequest, type Watermark } from './lookup.ts'
 import type { Queue, QueueReader } from './queue.ts'
@@ -26,7 +26,7 @@ const trialMs = 2_000
 export interface Sending {
   readonly context: CallContext
   readonly queue: Queue
-  readonly anchor: Anchor
+  readonly anchor: SenderAnchor
   /** Whether the client spreads its calls over all nodes, and so keeps no order. An `unknown` entry then blocks no
    *  later ones. */
   readonly isSpread: boolean
@@ -50,7 +50,7 @@ export interface Handshake {
  *  ClientError */
 export async function shakeHands(
   context: OneNode,
-  anchor: Anchor,
+  anchor: SenderAnchor,
   avoided: ReadonlySet<string | undefined>,
 ): Promise<Handshake> {
   const { node } = context

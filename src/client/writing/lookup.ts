@@ -9,7 +9,7 @@ import { requestJson } from '../transport/requests.ts'
 import type { MessageState } from '../json/replies.ts'
 import { answerOf, type OfBlock } from '../verifying/fetch-proof.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
-import type { Anchor, BlockName } from './anchor.ts'
+import type { SenderAnchor, BlockName } from './anchor.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
@@ -69,7 +69,7 @@ export function watermarkOf({ settled }: Reply): Watermark | undefined {
 /** Asks one node, and moves the anchor to the blocks of the final messages. @throws ClientError */
 export async function lookUp(
   context: OneNode,
-  anchor: Anchor,
+  anchor: SenderAnchor,
   { ids, isProven, waitMs = 0 }: Query,
 ): Promise<Lookup> {
   const sets = isProven ? anchor.sets : undefined

@@ -33,7 +33,8 @@ export async function onRefusal(
   // rest.
   if (entry.mayBeStored && (await reconcile(link, link.due))) return undefined
   const own = withOutcome(error, { index }) as ClientError
-  if (error.status === 403) link.refuse(alike(link, entry, index), withOutcome(error, {}) as ClientError)
+  if (error.status === 403)
+    link.refuse(inSameNamespace(link, entry, index), withOutcome(error, {}) as ClientError)
   if (isInvalid(error) && link.isProving) link.hasUnprovenRejection = true
   if (isInvalid(error) && entry.state === 'queued') link.sending.queue.fail(entry, own)
   else link.refuse([entry], own)
@@ -56,7 +57,7 @@ function halve(link: Link, parts: readonly Part[]): void {
 }
 
 /** The due entries that would get the same refusal as a message, because they have its namespace. */
-function alike(link: Link, entry: Entry, index: number | undefined): Entry[] {
+function inSameNamespace(link: Link, entry: Entry, index: number | undefined): Entry[] {
   const namespaces = entry.keys.filter((key) => typeof key !== 'object')
   if (index === undefined && namespaces.length !== 1) return [entry]
   const namespace = index === undefined ? namespaces[0] : entry.namespaceOf(index)
@@ -64,7 +65,7 @@ function alike(link: Link, entry: Entry, index: number | undefined): Entry[] {
 }
 
 /** The entry, and the due entries that must not overtake it. */
-function withFollowers(link: Link, first: Entry): Entry[] {
+function withEntriesBehind(link: Link, first: Entry): Entry[] {
   const [keys, entries] = [new Set(first.keys), [] as Entry[]]
   for (const entry of link.due) {
     if (!entry.keys.some((key) => keys.has(key))) continue
@@ -100,7 +101,10 @@ function onThrottled({ now, busyTimeoutMs }: OneNode, link: Link, parts: readonl
   const refusal = error.index === undefined ? error : new Busy(withOutcome(error, {}) as ClientError, error)
   // An entry that may be stored stays in the queue after its call fails, and blocks the entries behind it. So those are
   // refused too, or their calls would wait without an error.
-  link.refuse(first.mayBeStored ? withFollowers(link, first) : alike(link, first, undefined), refusal)
+  link.refuse(
+    first.mayBeStored ? withEntriesBehind(link, first) : inSameNamespace(link, first, undefined),
+    refusal,
+  )
 }
 
 /** Handles a 410: the node has pruned blocks that the request's `since` covers, so it cannot rule out duplicates.

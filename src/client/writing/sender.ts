@@ -12,7 +12,7 @@ import { childOf, keepAlive, onAbort, sleep, unlessAborted } from '../transport/
 import { idOf } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import type { KnownSets } from '../verifying/known-sets.ts'
-import { Anchor } from './anchor.ts'
+import { SenderAnchor } from './anchor.ts'
 import { type Caller, type CallOptions, Entry } from './entry.ts'
 import { Failures } from './failures.ts'
 import { Lane } from './lane.ts'
@@ -43,7 +43,7 @@ const tickMs = 200
 export class Sender implements Sending {
   readonly context: CallContext
   readonly queue: Queue
-  readonly anchor: Anchor
+  readonly anchor: SenderAnchor
   readonly isSpread: boolean
   readonly #failures: Failures
   readonly #lanes: readonly Lane[]
@@ -57,7 +57,7 @@ export class Sender implements Sending {
   #ticker: Timer | undefined
   /** Aborts when the first caller starts waiting or the last one stops, so that `#pause` can switch between a timer
    *  that keeps the process alive and one that does not. Created on demand. */
-  #attendance: AbortController | undefined
+  #waitersChanged: AbortController | undefined
 
   /** @param sets the verified validator sets, if the client has a genesis file. Finality must then be proven.
    *  @throws RangeError, TypeError for an invalid option. */
@@ -69,7 +69,7 @@ export class Sender implements Sending {
       throw new TypeError('repeatsAreRetries: expected true or false')
     this.context = { ...context, sleep: (ms, signal) => this.#pause(context, ms, signal) }
     this.queue = new Queue(this.context, { repeatsAreRetries })
-    this.anchor = new Anchor(sets)
+    this.anchor = new SenderAnchor(sets)
     this.isSpread = isSpread === true
     this.#failures = new Failures(this)
     const nodes = [...new Set(context.nodes)]
@@ -259,8 +259,8 @@ export class Sender implements Sending {
   #countCaller(change: 1 | -1): void {
     this.#callerCount += change
     if (this.#callerCount !== (change === 1 ? 1 : 0)) return
-    this.#attendance?.abort()
-    this.#attendance = undefined
+    this.#waitersChanged?.abort()
+    this.#waitersChanged = undefined
     if (change === 1) {
       this.#waitingSinceMs = this.context.now()
       this.#neededAtMs = performance.now()
@@ -289,15 +289,17 @@ export class Sender implements Sending {
 
   /** Pauses with the client's `sleep` while a caller waits, and otherwise without keeping the process alive. */
   async #pause(
-    { now, sleep: attended }: CallContext,
+    { now, sleep: foregroundSleep }: CallContext,
     ms: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const endMs = now() + ms
     for (let [leftMs, isOver] = [ms, false]; !isOver; leftMs = endMs - now()) {
-      this.#attendance ??= new AbortController()
-      const pause = childOf(signal, this.#attendance.signal)
-      await (this.#callerCount > 0 ? attended(leftMs, pause.signal) : sleep(leftMs, pause.signal, true))
+      this.#waitersChanged ??= new AbortController()
+      const pause = childOf(signal, this.#waitersChanged.signal)
+      await (this.#callerCount > 0
+        ? foregroundSleep(leftMs, pause.signal)
+        : sleep(leftMs, pause.signal, true))
       isOver = !pause.signal.aborted || signal?.aborted === true
       pause.abort()
     }

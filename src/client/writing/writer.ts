@@ -28,10 +28,10 @@ const idleMs = 10_000
 
 /** Why a link ends although its node has not failed. `stale`: the anchor must be refreshed. `refused`: another node
  *  should be tried. */
-export type Leaving = 'stale' | 'refused'
+export type LinkEnd = 'stale' | 'refused'
 
 /** Runs until the link must end. @throws ClientError if the node fails. */
-export async function write(link: Link): Promise<Leaving | undefined> {
+export async function write(link: Link): Promise<LinkEnd | undefined> {
   const { context } = link.sending
   while (!link.signal.aborted) {
     if (link.due.size === 0) link.requestBytes = requestBytesMax
@@ -48,7 +48,7 @@ export async function write(link: Link): Promise<Leaving | undefined> {
 }
 
 /** Waits until there may be something to send. @param resumeAtMs when the first pause of an entry ends. */
-async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined> {
+async function idle(link: Link, resumeAtMs: number): Promise<LinkEnd | undefined> {
   const { now, sleep, nodes } = link.sending.context
   if (link.refused.size > 0) return 'refused'
   if (resumeAtMs === Infinity) return void (await link.writerBell.wait())
@@ -63,7 +63,7 @@ async function idle(link: Link, resumeAtMs: number): Promise<Leaving | undefined
   return undefined
 }
 
-function sendEntries(link: Link, entries: readonly Entry[]): Promise<Leaving | undefined> {
+function sendEntries(link: Link, entries: readonly Entry[]): Promise<LinkEnd | undefined> {
   return link.ask(async (own) => {
     if (mayHaveOldAnchor(link) && entries.some(({ copies }) => copies === 0))
       link.isAtTip = (await shakeHands(own, link.sending.anchor, new Set())).isAtTip
@@ -89,12 +89,12 @@ async function yieldToCallers(): Promise<void> {
  *  @returns whether one of `entries` was withheld. */
 function holdBack(link: Link, entries: readonly Entry[]): boolean {
   const { node, isAtTip, sending } = link
-  const needsVerdict = ({ isNew, hasFailed, plain }: Entry) => isNew && !hasFailed && plain.length > 0
-  if (isAtTip || !sending.queue.refusesRepeats || !entries.some(needsVerdict)) return false
+  const needsDuplicateCheck = ({ isNew, hasFailed, plain }: Entry) => isNew && !hasFailed && plain.length > 0
+  if (isAtTip || !sending.queue.refusesRepeats || !entries.some(needsDuplicateCheck)) return false
   const sentence = `${node} may lack the latest blocks, so it cannot tell whether an unsigned message is a repeat; use another node, or set repeatsAreRetries`
   const pause = { askedMs: pollMs, isThrottled: false, isOfProxy: false }
   const busy = new Busy(new ClientError('busy', sentence, { node }), pause)
-  link.refuse([...link.due].filter(needsVerdict), busy)
+  link.refuse([...link.due].filter(needsDuplicateCheck), busy)
   return true
 }
 

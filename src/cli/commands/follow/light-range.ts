@@ -11,7 +11,7 @@ import {
   startOf,
   subjectOf,
 } from '../../../client/consumer/cursor.ts'
-import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
+import { type ReaderAnchor, anchorBefore, anchorOf, provenLatest } from '../../../client/consumer/heights.ts'
 import { checkpointAt, type Trust } from '../../../proofs/index.ts'
 import type { Selected } from '../../namespaces.ts'
 import { noteDoubts } from '../../read-nodes.ts'
@@ -44,7 +44,7 @@ export async function latestHeight(
 }
 
 /** The last block before the first one to print, or an earlier one. */
-export async function blockBeforeStart(reader: Reader, anchor: Anchor): Promise<Anchor> {
+export async function blockBeforeStart(reader: Reader, anchor: ReaderAnchor): Promise<ReaderAnchor> {
   return (await whenUp(reader, () => anchorBefore(reader.http, anchor, reader))) ?? anchor
 }
 
