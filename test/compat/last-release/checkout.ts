@@ -18,6 +18,22 @@ const publicEntries = /(?<=\.\.\/)src\/(client|client\/consumer|proofs)\/index\.
 const movedEntries = /(?<=\.\.\/)src\/(ethereum|sealed|testing|tls)\/index\.ts/g
 /** The main entry point, and the modules that only it exports. */
 const mainEntry = /(?<=\.\.\/)src\/(client\/(connect|sqlite)\/)?index\.ts/g
+/** The private Python modules that have moved since, with their new names. */
+const movedModules: Readonly<Record<string, string>> = {
+  _background: '_runtime.background',
+  _connections: '_transport.connections',
+  _failover: '_transport.failover',
+  _outcomes: '_replica.outcomes',
+  _positions: '_proofs.positions',
+  _proofs: '_proofs.proofs',
+  _reading: '_reading.reading',
+  _replica: '_replica.replica',
+  _replica_core: '_replica.core',
+  _replica_keys: '_replica.keys',
+  _sending: '_sending.sending',
+  _waiting: '_sending.waiting',
+  _writer: '_sending.writer',
+}
 
 export function lastReleaseWithTodaysPackages(scope: TestScope, edits: readonly Edit[]): string {
   const folder = tempDir(scope)
@@ -37,8 +53,12 @@ export function lastReleaseWithTodaysPackages(scope: TestScope, edits: readonly 
 
 function useTodaysJavaScript(folder: string): void {
   symlinkSync(join(root, 'dist'), join(folder, 'dist'))
-  // Its `exports` resolve the package's own name in examples and guides.
-  cpSync(join(root, 'package.json'), join(folder, 'package.json'))
+  // Today's `exports` resolve the package's own name in examples and guides. The release's src/ keeps its own `#crypto`.
+  const [released, current] = [folder, root].map((base) =>
+    JSON.parse(readFileSync(join(base, 'package.json'), 'utf8')),
+  )
+  const imports = { ...current.imports, '#crypto': released.imports['#crypto'] }
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ ...current, imports }))
   // The release's tests would otherwise rebuild dist/ from its sources.
   writeFileSync(join(folder, 'scripts/build.mjs'), 'export const isBuilt = () => true, build = () => {}\n')
   rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
@@ -51,11 +71,27 @@ function useTodaysPython(folder: string): void {
   for (const name of packageFiles(folder)) rmSync(join(folder, 'python', name), { recursive: true })
   for (const name of packageFiles(root).filter((name) => !name.startsWith('.')))
     cpSync(join(root, 'python', name), join(folder, 'python', name), { recursive: true })
+  const tests = 'python/tests/*.py'
+  rewrite(folder, tests, /(?<=diseq\.)_\w+/g, (name) => movedModules[name] ?? name)
+  rewrite(folder, tests, /_verifier\.consumer(?= import time_of)/g, '_verifier.periods')
+  rewrite(folder, tests, /_verifier\.follow_command(?= import time_option)/g, '_verifier.options')
+  rewrite(
+    folder,
+    tests,
+    /^ {4}_mistakes,\n([^)]*\))/gm,
+    '$1\nfrom diseq._sending import mistakes as _mistakes',
+  )
+  rewrite(folder, tests, /, _submission$/gm, '; from diseq._sending import submission as _submission')
   // Private modules may go. That must fail only the tests that use them.
-  rewrite(folder, 'python/tests/*.py', /^from diseq\._.*$/gm, 'try: $&\nexcept ImportError: pass')
+  rewrite(folder, tests, /^from diseq\._.*$/gm, 'try: $&\nexcept ImportError: pass')
 }
 
-function rewrite(folder: string, files: string, from: RegExp, to: string): void {
+function rewrite(
+  folder: string,
+  files: string,
+  from: RegExp,
+  to: string | ((match: string) => string),
+): void {
   for (const path of globSync(files, { cwd: folder }).map((file) => join(folder, file)))
-    writeFileSync(path, readFileSync(path, 'utf8').replace(from, to))
+    writeFileSync(path, readFileSync(path, 'utf8').replace(from, to as string))
 }
