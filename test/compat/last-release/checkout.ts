@@ -64,6 +64,8 @@ function useTodaysJavaScript(folder: string): void {
   rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
   rewrite(folder, 'test/**/*.{ts,mjs}', movedEntries, 'dist/client/$1/index.js')
   rewrite(folder, 'test/**/*.{ts,mjs}', mainEntry, 'dist/index.js')
+  // `abandonSends` knows only the clients of its own module.
+  rewrite(folder, 'test/**/*.ts', /(?<=\.\.\/)src\/client\/client\.ts/g, 'dist/client/client.js')
 }
 
 function useTodaysPython(folder: string): void {
