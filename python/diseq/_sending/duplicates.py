@@ -44,9 +44,10 @@ class Duplicates:
                 entry.earlier[message_id] = other.earlier.get(message_id, other.since)
 
     def bound_of(self, entry: QueueEntry, message: Message, *, is_listed: bool = False) -> float:
-        """The message is a repeat if it is final below this height; or, if that is infinite, in any case.
+        """Returns a height: the message is a repeat if it is final below it. Infinity means that it is a repeat anyway.
 
-        `is_listed`: the last acknowledgement calls it a duplicate, which is decisive if no other request had it.
+        `is_listed`: the last acknowledgement calls it a duplicate. That proves a repeat only if the client has sent the
+        message once, because its own resend would be listed too.
         """
         if not self.rejects_repeat_of(message):
             return 0
