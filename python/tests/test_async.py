@@ -52,6 +52,15 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(self.node.writes, [[each.data for each in [A, *MANY, B]]])
         self.assertEqual([each.id for each in [first, *sent, last]], [each.id for each in [A, *MANY, B]])
 
+    async def test_a_list_may_be_reused_as_soon_as_the_call_is_made(self) -> None:
+        batch = list(MANY)
+        many = asyncio.create_task(self.client.send_many(batch))
+        batch[:] = [A, B]
+        group = asyncio.create_task(self.client.send_group(messages=batch))
+        batch.clear()
+        sent = [*await many, *await group]
+        self.assertEqual([each.id for each in sent], [each.id for each in [*MANY, A, B]])
+
     async def test_a_request_that_is_too_old_to_repeat_stops_its_namespace_and_no_other(self) -> None:
         def prune_meanwhile(handler: Any) -> None:
             if handler.path != '/v1/messages?since=1':

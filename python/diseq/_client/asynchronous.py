@@ -7,11 +7,11 @@ import os
 import secrets
 import ssl
 import time
-from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
-from functools import cache, partial
-from inspect import isasyncgen
+from functools import cache, partial, wraps
+from inspect import isasyncgen, markcoroutinefunction
 from typing import Any, Literal, Self, overload
 from weakref import WeakSet
 
@@ -38,6 +38,19 @@ from .._verifier.tokens import nodes_with_tokens
 _SLICE_MESSAGES = 500
 # A cancellation finishes a generator that is waiting. Another call would find it empty, and report success.
 _cancelled_generators: WeakSet[object] = WeakSet()
+
+
+def _copies_lists[**P, R](method: Callable[P, R]) -> Callable[P, R]:
+    """Copies list arguments at the call. A coroutine starts later, when its caller may already have refilled them."""
+
+    def copy(value: Any) -> Any:
+        return list(value) if isinstance(value, list) else value
+
+    @wraps(method)
+    def call(*args: P.args, **kwargs: P.kwargs) -> R:
+        return method(*map(copy, args), **{name: copy(value) for name, value in kwargs.items()})
+
+    return markcoroutinefunction(call)
 
 
 class AsyncClient:
@@ -125,6 +138,7 @@ class AsyncClient:
         with Submission(self._failover, [message], timeout) as submission:
             return (await self._session().send_in_turn(submission))[0]
 
+    @_copies_lists
     async def send_many(
         self,
         messages: Iterable[Message] | AsyncIterable[Message],
@@ -159,6 +173,7 @@ class AsyncClient:
                 await sending.salvage(stream, error)
                 raise
 
+    @_copies_lists
     async def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
         """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any.
 
@@ -174,6 +189,7 @@ class AsyncClient:
         """
         return (await self.wait_many([message], timeout=timeout))[0]
 
+    @_copies_lists
     async def wait_many(self, messages: Iterable[Sent | Message | str], *, timeout: float = 60) -> list[Position]:
         """As `wait`, for all of the messages. Raises RefusedError if results of `send_group` are final, but apart."""
         require_timeout(timeout)

@@ -14,7 +14,7 @@ import { ClientError } from '../transport/errors.ts'
 import type { MessageSender } from '../signing/signing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { VerifiedClient } from '../verified.ts'
-import { checkMessage, copyOf, mapMessages } from '../json/outgoing.ts'
+import { checkMessage, mapMessages, snapshotOf } from '../json/outgoing.ts'
 import { checkDeliveries, type Delivery } from '../consumer/delivery.ts'
 import { consume, type FollowerOptions } from '../consumer/index.ts'
 import { type Trust, trustGenesis } from '../../proofs/index.ts'
@@ -120,8 +120,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   ): Promise<readonly MessageState[]> {
     const messages = mapMessages(given, (message) => {
       checkMessage(message)
-      // The caller may reuse its objects and buffers meanwhile.
-      return { ...copyOf(message), data: new Uint8Array(message.data) }
+      return snapshotOf(message)
     })
     return this.#within(end, { signal: options.signal, timeoutMs }, async (signal) => {
       const own = sendOptionsOf(options, signal)
@@ -135,12 +134,13 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
   }
 
   async sendMany(
-    messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+    given: Iterable<MessageInput> | AsyncIterable<MessageInput>,
     options: SubmitOptions = {},
   ): Promise<Sent[]> {
     const earlier = this.#turns.snapshot()
     // Any iterable but an array may never end, so later calls cannot wait for it, and `close` cuts it off.
-    const turn = Array.isArray(messages) ? this.#turns.forSend(messages) : undefined
+    const turn = Array.isArray(given) ? this.#turns.forSend(given) : undefined
+    const messages = Array.isArray(given) ? Array.from(given, copyIfValid) : given
     const sending = this.#run(this.#endOf(false), options.signal, async (signal) => {
       if (options.isGroup ?? Reflect.get(options, 'group'))
         throw new TypeError('isGroup: send a group with send, as an array')
@@ -391,6 +391,17 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
       clearTimeout(timer)
       own.abort()
     }
+  }
+}
+
+/** An invalid message stays as it is, so that `sendMany` fails at it only after sending the earlier ones. */
+function copyIfValid(message: MessageInput): MessageInput {
+  try {
+    const outgoing = outgoingOf(message)
+    // Text and `json` have just been encoded into new bytes.
+    return outgoing === message ? snapshotOf(outgoing) : outgoing
+  } catch {
+    return message
   }
 }
 

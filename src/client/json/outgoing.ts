@@ -97,6 +97,15 @@ export function copyOf<T extends object>(message: T): T {
   return copy as T
 }
 
+/** A copy with bytes of its own, so that the program may reuse its message and buffer while the copy waits to be sent. */
+export function snapshotOf(message: OutgoingMessage): OutgoingMessage {
+  const { data } = message
+  if (!isBytes(data)) return message
+  const copy = Object.assign(copyOf(message), { data: new Uint8Array(data) })
+  if (realIds.has(data)) realIds.set(copy.data, realIds.get(data))
+  return copy
+}
+
 /** Encodes text as UTF-8. @throws TypeError for text that UTF-8 cannot represent. */
 export function dataOf(data: string | Uint8Array): Uint8Array {
   if (typeof data !== 'string') return data

@@ -132,6 +132,11 @@ export default [
     killedBy: 'tasks that sign and then send keep their order',
   },
   {
+    name: 'send-many-reads-a-changed-array',
+    patch: { file: 'client/connect/connect.ts', from: 'Array.from(given, copyIfValid)', to: 'given' },
+    killedBy: 'sendMany of an array sends what the array held at the call',
+  },
+  {
     name: 'send-overtakes-earlier-calls',
     patch: { file: 'client/connect/turns.ts', from: 'this.#lines.size === 0', to: 'true' },
     killedBy: 'a send follows the calls that were started before it',

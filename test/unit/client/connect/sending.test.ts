@@ -55,6 +55,22 @@ test('sendMany stops at a repeat in its input, says what was stored, and fails a
   assert.deepEqual(texts(), ['a', 'b'])
 })
 
+test('sendMany of an array sends what the array held at the call, up to its first invalid message', async () => {
+  const { diseq, texts } = await aNetwork()
+  const [buffer, json] = [Buffer.from('b'), { id: 1 }]
+  const batch = [entry('a'), entry('', { data: buffer }), { namespace: 'log', json }]
+  const first = diseq.sendMany(batch)
+  batch[0].data = 'x'
+  buffer.write('y')
+  json.id = 2
+  batch.splice(0, 3, entry('c'), { namespace: 'log', json: { id: Number.NaN } }, entry('d'))
+  const second = assert.rejects(diseq.sendMany(batch), { index: 1, message: /NaN/ })
+  batch.length = 0
+  assert.equal((await first).length, 3)
+  await second
+  assert.deepEqual(texts(), ['a', 'b', '{"id":1}', 'c'])
+})
+
 test('the retry of a sendMany that failed succeeds once, although it repeats what was sent', async () => {
   const { diseq, finalize } = await aNetwork()
   async function* input(isBroken: boolean) {
