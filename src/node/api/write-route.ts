@@ -2,13 +2,35 @@
 // pipeline, whose stream events, body parser and validators cost more than a small message does.
 //
 // A write starts when the event loop has read all of its connections. By then a small body has arrived whole, so it is
-// parsed, checked and admitted without waiting for anything, and doing that for many requests in a row is a sixth cheaper
-// than doing it between reads. Each request is accepted or refused by itself, in the order of arrival. The replica then
-// does one lookup and one disk write for all of them (node/replica/pool/submission.ts).
+// parsed, checked and admitted without waiting for I/O. Doing each of those steps for many requests in a row keeps its code in
+// the processor's caches, which saves about a quarter of the time. Each request is accepted or refused by itself, in the order
+// of arrival. The replica then does one lookup and one disk write for all of them (node/replica/pool/submission.ts).
 import assert from 'node:assert/strict'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import { validationError } from './errors.ts'
 import { compileSchema } from './validator.ts'
+
+/** Consecutive writes to one route with one content type. They take the same steps, so they keep their order if they start
+ *  together. Writes of different kinds would overtake each other. */
+interface Run {
+  readonly url: string
+  readonly type: string | undefined
+  readonly starts: (() => void)[]
+}
+
+/** For each server, the run that the next write may join. */
+const openRuns = new WeakMap<object, Run>()
+
+function startSoon(server: object, url: string, type: string | undefined, start: () => void): void {
+  const open = openRuns.get(server)
+  if (open?.url === url && open.type === type) return void open.starts.push(start)
+  const run = { url, type, starts: [start] }
+  openRuns.set(server, run)
+  setImmediate(() => {
+    if (openRuns.get(server) === run) openRuns.delete(server)
+    for (const each of run.starts) each()
+  })
+}
 
 /** Adds a POST route. Its schema only describes it: `write` reads and validates the request itself, and resolves to the
  *  body of the response. */
@@ -24,7 +46,7 @@ export function addWriteRoute(
     config: { ...route.config, shows: 'write' },
     // This is the last of the `onRequest` hooks. It calls `done` only with an error.
     onRequest: (request, reply, done) => {
-      setImmediate(() => {
+      startSoon(scope.server, url, request.headers['content-type'], () => {
         write(request, reply)
           .then((text) => void reply.send(text))
           .catch(done)

@@ -52,6 +52,19 @@ test('writes that arrive together are each accepted or refused by themselves, in
   assert.deepEqual(timestamps, [1, 2, 3, 4, 5, 6, 7, 8])
 })
 
+test('small writes of different kinds that arrive together keep their order', async (t) => {
+  const { node, statusesOf } = await aServer(t)
+  const kinds = [
+    (at: number) => postText('/schedule', { data: [1], timestamp: at }),
+    (at: number) => postText(route, small(at)),
+    (at: number) => postText(route, small(at)).replace('application/json', 'application/x-ndjson'),
+  ]
+  const requests = [0, 1, 1, 0, 0, 2, 1, 2, 0, 1].map((kind, at) => kinds[kind](at + 1))
+  await statusesOf(requests)
+  const timestamps = node.submissions.flatMap(({ messages }) => messages.map(({ timestamp }) => timestamp))
+  assert.deepEqual(timestamps, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+})
+
 test('a body without an announced length keeps to the size limit, also if it has arrived whole', async (t) => {
   const { statusesOf } = await aServer(t, { maxBodyBytes: 1_024 })
   const padded = (sizeBytes: number) => chunked('{"data":""}', ' '.repeat(sizeBytes - 11))
