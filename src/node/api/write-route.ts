@@ -3,32 +3,28 @@
 //
 // A write starts when the event loop has read all of its connections. By then a small body has arrived whole, so it is
 // parsed, checked and admitted without waiting for I/O. Doing each of those steps for many requests in a row keeps its code in
-// the processor's caches, which saves about a quarter of the time. Each request is accepted or refused by itself, in the order
-// of arrival. The replica then does one lookup and one disk write for all of them (node/replica/pool/submission.ts).
+// the processor's caches, which saves about a quarter of the time. Each request is accepted or refused by itself, and those of
+// a connection in their order. The replica then does one lookup and one disk write for all (node/replica/pool/submission.ts).
 import assert from 'node:assert/strict'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import { validationError } from './errors.ts'
 import { compileSchema } from './validator.ts'
 
-/** Consecutive writes to one route with one content type. They take the same steps, so they keep their order if they start
- *  together. Writes of different kinds would overtake each other. */
-interface Run {
-  readonly url: string
-  readonly type: string | undefined
-  readonly starts: (() => void)[]
-}
+/** Writes that start together, by their connections. One that takes fewer steps overtakes the others, so a connection's
+ *  pipelined writes go into separate runs. */
+type Run = Map<object, () => void>
 
 /** For each server, the run that the next write may join. */
 const openRuns = new WeakMap<object, Run>()
 
-function startSoon(server: object, url: string, type: string | undefined, start: () => void): void {
+function startSoon(server: object, socket: object, start: () => void): void {
   const open = openRuns.get(server)
-  if (open?.url === url && open.type === type) return void open.starts.push(start)
-  const run = { url, type, starts: [start] }
+  if (open?.has(socket) === false) return void open.set(socket, start)
+  const run: Run = new Map([[socket, start]])
   openRuns.set(server, run)
   setImmediate(() => {
     if (openRuns.get(server) === run) openRuns.delete(server)
-    for (const each of run.starts) each()
+    for (const each of run.values()) each()
   })
 }
 
@@ -46,7 +42,7 @@ export function addWriteRoute(
     config: { ...route.config, shows: 'write' },
     // This is the last of the `onRequest` hooks. It calls `done` only with an error.
     onRequest: (request, reply, done) => {
-      startSoon(scope.server, url, request.headers['content-type'], () => {
+      startSoon(scope.server, request.raw.socket, () => {
         write(request, reply)
           .then((text) => void reply.send(text))
           .catch(done)

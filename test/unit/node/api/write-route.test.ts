@@ -52,17 +52,20 @@ test('writes that arrive together are each accepted or refused by themselves, in
   assert.deepEqual(timestamps, [1, 2, 3, 4, 5, 6, 7, 8])
 })
 
-test('small writes of different kinds that arrive together keep their order', async (t) => {
+test("a connection's pipelined writes keep their order", async (t) => {
   const { node, statusesOf } = await aServer(t)
+  const lines = (messages: object[]) =>
+    postText(route, messages.map((each) => JSON.stringify(each)).join('\n')).replace('/json', '/x-ndjson')
   const kinds = [
     (at: number) => postText('/schedule', { data: [1], timestamp: at }),
     (at: number) => postText(route, small(at)),
-    (at: number) => postText(route, small(at)).replace('application/json', 'application/x-ndjson'),
+    (at: number) => lines([small(at)]),
+    (at: number) => lines(Array(5).fill(small(at))),
   ]
-  const requests = [0, 1, 1, 0, 0, 2, 1, 2, 0, 1].map((kind, at) => kinds[kind](at + 1))
+  const requests = [0, 1, 1, 0, 3, 2, 1, 2, 0, 1].map((kind, at) => kinds[kind](at + 1))
   await statusesOf(requests)
   const timestamps = node.submissions.flatMap(({ messages }) => messages.map(({ timestamp }) => timestamp))
-  assert.deepEqual(timestamps, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+  assert.deepEqual([...new Set(timestamps)], [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
 })
 
 test('a body without an announced length keeps to the size limit, also if it has arrived whole', async (t) => {
