@@ -351,7 +351,7 @@ test('no missed key is named after a stolen key is replaced, or on the word of a
   const node = aNode(t)
   node.deny()
   node.announced.set(ben, [dan, cleo]).set(dan, [cleo])
-  assert.deepEqual(node.start().access.denials.missed, [])
+  assert.deepEqual(node.start().access.denials.notAdopted, [])
   node.announced.set(ben, [dan]).set(cleo, [dan])
   node.apply(rotation)
   assert.deepEqual([node.start().access.allows(newKey), node.start().alarm], [true, ''])
