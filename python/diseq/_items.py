@@ -5,7 +5,8 @@ from typing import Any
 
 from ._json.read import json_error_of, read_json
 
-type Cursor = dict[str, Any]
+# Not a `type` statement, because programs could then no longer call it.
+Cursor = dict[str, Any]
 """Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""
 
 

@@ -47,9 +47,20 @@ class Connections(ReplicaCase):
         for replica in replicas:
             with self.assertRaisesRegex(sqlite3.OperationalError, 'readonly database'):
                 db.execute('DELETE FROM lines')
-            db.rollback()
             replica.close()
         self.assertEqual(db.execute('DELETE FROM lines').rowcount, 1)
+
+    def test_the_program_reads_new_rows_after_its_write_was_refused(self) -> None:
+        with closing(sqlite3.connect(self.file)) as db:
+            replica = self.start(Log('a'), db)
+            replica.caught_up()
+            with self.assertRaisesRegex(sqlite3.OperationalError, 'readonly database'):
+                db.execute('DELETE FROM lines')
+            self.assertEqual(db.execute('SELECT count(*) FROM lines').fetchall(), [(1,)])
+            submit(replica, 'key', 'b')
+            self.assertEqual(db.execute('SELECT count(*) FROM lines').fetchall(), [(2,)])
+            replica.close()
+            self.assertEqual(db.isolation_level, '')
 
     def test_join_restores_a_connection_that_is_bound_to_the_programs_thread(self) -> None:
         with closing(sqlite3.connect(self.file)) as db:

@@ -245,6 +245,7 @@ class AsyncClient:
     async def check_delivery(self, message: Message, *, timeout: float = ...) -> Delivery: ...
     @overload
     async def check_delivery(self, message: Iterable[Message], *, timeout: float = ...) -> list[Delivery]: ...
+    @_copies_lists
     async def check_delivery(
         self, message: Message | Iterable[Message], *, timeout: float = math.inf
     ) -> Delivery | list[Delivery]:
