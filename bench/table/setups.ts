@@ -9,11 +9,6 @@ export interface Setup {
   readonly isTail?: true
 }
 
-/** Each load runs twice: within the first minute of new nodes, and then again. */
-const twice = {
-  options: '--form single --rate 20,100,300,1000,20,100,300,1000 --warm-up 2 --duration 8',
-  loads: ['20/s, cold', undefined, undefined, undefined, '20/s', '100/s', '300/s', '1,000/s'],
-}
 /** A block takes seconds at full load, so a short stage would count only a few. */
 const full = '--rate max --warm-up 12 --duration 20'
 const light = '--peers cometbft --rate 20 --duration 12'
@@ -32,17 +27,12 @@ export const setups: Readonly<Record<string, Setup>> = {
     options: '--rate max --form single --warm-up 20 --duration 20 --peers cometbft --validators 1',
     loads: ['full load'],
   },
-  'single-cold': {
+  shared: {
     title: 'single messages',
-    options: '--rate max --form single --warm-up 12 --duration 15 --peers cometbft',
-    loads: ['full load, cold'],
+    options:
+      '--form single --rate 20,100,300,1000 --lead-in 30 --warm-up 1 --duration 8 --peers cometbft --sync 300',
+    loads: ['20/s', '100/s', '300/s', '1,000/s'],
   },
-  'single-warm': {
-    title: 'single messages',
-    options: '--rate max --form single --warm-up 45 --duration 15 --in-flight 256 --peers cometbft',
-    loads: ['full load'],
-  },
-  shared: { ...twice, title: 'single messages', options: `${twice.options} ${withLaunch} --sync 300` },
   regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
   'regions-busy': {
     title: 'regions',
@@ -55,8 +45,9 @@ export const setups: Readonly<Record<string, Setup>> = {
   ten: { title: 'ten validators', options: `${full} --peers cometbft --validators 10`, loads: ['full load'] },
   'core-each': {
     title: 'a core each',
-    options: `--form single --rate 20,100,300,1000 --lead-in 25 --warm-up 1 --duration 60 ${withLaunch} --validators 2 --core-each`,
-    loads: ['20/s', '100/s', '300/s', '1,000/s'],
+    options:
+      '--form single --rate 100,300,1000 --lead-in 25 --warm-up 1 --duration 60 --peers cometbft --validators 2 --core-each',
+    loads: ['100/s', '300/s', '1,000/s'],
     isTail: true,
   },
 }
