@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import NamedTuple
 
-from .._errors import BusyError, DeniedError, Error, RefusedError, busy, copy_of, namespace_stopped, outcome_unknown
+from .._errors import BusyError, DeniedError, Error, RefusedError, busy, copy_of, namespace_stopped
 from .._messages import MAX_REQUEST_BYTES
 from .._transport.failover import SHORT_PAUSE_SECONDS, STALL_SECONDS, Failover, RoundError, is_invalid, retry_time_of
 from .._transport.node import Node
@@ -111,7 +111,7 @@ class Refusals:
         is_over_quota = any(each.code == 'over-quota' for each in entries[0].refusals.values())
         for entry in entries:
             if entry.call and not (is_over_quota and entry.call.quota_timeout):
-                self._queue.end(entry.call, (outcome_unknown if entry.copies else namespace_stopped)(cause, ids))
+                self._queue.end(entry.call, namespace_stopped(cause, ids))
         self._queue.mark_unknown([each for each in stored if each.call is None], cause)
 
     def _end_overdue(self, link: Link, blockers: dict[QueueEntry, QueueEntry | None]) -> None:

@@ -223,9 +223,9 @@ export class Queue {
       const reason = isFirst ? cause : (withOutcome(cause, {}) as ClientError)
       this.#reportUnknown(entry, entry.open, reason)
       // If the first entry was never acknowledged, its call gets the node's refusal itself, marked as `mayBecomeFinal`.
-      // The other calls get `outcome-unknown`.
+      // A send behind it must hear of the stop even if it may be stored, or its program would retry it forever.
       if (entry.callers.size > 0)
-        this.fail(entry, isFirst && entry.isNew ? cause : outcomeUnknown(reason, ids))
+        this.fail(entry, entry.isNew ? (isFirst ? cause : stopped) : outcomeUnknown(reason, ids))
       entry.moveTo('unknown')
       for (const key of entry.keys) this.#stopped.set(key, (this.#stopped.get(key) ?? new Set()).add(entry))
     }

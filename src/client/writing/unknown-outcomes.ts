@@ -19,7 +19,7 @@ export function outcomeUnknown(reason: Reason, ids: readonly MessageId[]): Clien
   return new ClientError('outcome-unknown', sentence, { node, status, problemCode, index, ids })
 }
 
-/** The error for a later call in the same namespace. It is not sent, because it could overtake the unknown messages. */
+/** The error for a later call in the same namespace. Its messages must not overtake the unknown ones. */
 export function namespaceStopped(cause: ClientError, ids: readonly MessageId[]): ClientError {
   const sentence = `the namespace is stopped, because the outcome of ${ids.length} of its earlier messages is unknown (${cause.message}); find out whether they are final, then connect again`
   return new ClientError('outcome-unknown', sentence, { node: cause.node, cause, ids })

@@ -6,7 +6,7 @@ import { inject } from '../faults.ts'
 import type { Context } from '../history.ts'
 import type { AddressName } from '../scenario.ts'
 import type { World } from '../world.ts'
-import type { Application } from './application.ts'
+import { type Application, isStopped } from './application.ts'
 import { isUndone } from './checks.ts'
 import type { DeliveryScenario } from './scenario.ts'
 
@@ -117,7 +117,10 @@ async function sendBesideCut(run: Run): Promise<void> {
   for (const application of applications.filter(({ plan }) => plan.addresses.some(leadsElsewhere))) {
     const { name } = application.plan
     const step = { kind: 'send', name: `${name}-cut`, isFinalAwaited: true, timeoutMs: waitMaxMs } as const
-    const { states, error } = await runAs(name, () => application.take(step))
+    const send = () => runAs(name, () => application.take(step))
+    const first = await send()
+    // A namespace can stop as long as earlier messages are queued. The application has then connected again.
+    const { states, error } = isStopped(first.error) ? await send() : first
     if (states[0]?.state !== 'final')
       application.program.violate(
         'wait',

@@ -71,6 +71,24 @@ test('sendMany of an array sends what the array held at the call, up to its firs
   assert.deepEqual(texts(), ['a', 'b', '{"id":1}', 'c'])
 })
 
+test('a send behind a stopped message names the stop, although a request may have stored it', async () => {
+  let posts = 0
+  const { diseq } = await aNetwork((path, pass) => {
+    if (path !== '/v1/messages' || posts++ === 0) return pass()
+    return posts === 2 ? new Response('', { status: 502 }) : problem(410, 'pruned')
+  })
+  await diseq.send({ namespace: 'other', data: 'reaches the node' })
+  const [first, second] = [diseq.send(entry('a')), diseq.send(entry('b'))]
+  await Promise.all([
+    assert.rejects(first, { mayBecomeFinal: true }),
+    assert.rejects(second, {
+      code: 'outcome-unknown',
+      mayBecomeFinal: true,
+      message: /stopped.*connect again/,
+    }),
+  ])
+})
+
 test('the retry of a sendMany that failed succeeds once, although it repeats what was sent', async () => {
   const { diseq, finalize } = await aNetwork()
   async function* input(isBroken: boolean) {
