@@ -198,7 +198,10 @@ class Async(unittest.IsolatedAsyncioTestCase):
         ]
         tasks = asyncio.gather(*calls)
         await client.close()
-        self.assertEqual(bytes(each[-1] for each in self.node.stored), b'abcdefghijklmnopqrstuvwxy')
+        # Only calls of one namespace keep their order, so `w` has to follow the group, but need not precede `x`.
+        stored = bytes(each[-1] for each in self.node.stored)
+        self.assertEqual(stored.replace(b'w', b''), b'abcdefghijklmnopqrstuvxy')
+        self.assertEqual(bytes(each for each in stored if each in b'uvw'), b'uvw')
         await tasks
 
     async def test_a_send_that_waits_for_a_sign_has_its_timeout_and_close_names_it(self) -> None:

@@ -3,11 +3,14 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, type SpawnOptions, spawn as spawnProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { defer, type TestScope } from './scope.ts'
+import { testSeed } from './seed.ts'
 import { attachLog, waitFor } from './wait.ts'
 
 /** This process's environment without settings for nodes. All children share one compile cache. */
 export const childEnvironment: NodeJS.ProcessEnv = {
   NODE_COMPILE_CACHE: fileURLToPath(new URL('../../node_modules/.cache/compiled', import.meta.url)),
+  // Otherwise Python iterates over a set of strings in a different order in each run.
+  PYTHONHASHSEED: String(testSeed >>> 0),
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('DISEQ_'))),
 }
 const stopTimeoutMs = 60_000
