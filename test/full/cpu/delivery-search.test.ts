@@ -225,6 +225,19 @@ test('a simulated wait looks past a cut-off node that it reaches both directly a
   assert.equal(counts['failed calls'], 0)
 })
 
+test('a simulated client that has never used its balancer tries it again if it leads to the stalled node', async () => {
+  const counts = await delivers({
+    chain: { followers: 1, pruningNodes: [] },
+    balancer: { nodes: [1, 1, 1, 0], balancing: 'round-robin' },
+    faults: [fault('silent-partition', 1, 1_500, 40_000)],
+    application: {
+      addresses: ['node1', 'balancer'],
+      steps: [send(2_000, 'payment', { isFinalAwaited: true, timeoutMs: 20_000 })],
+    },
+  })
+  assert.equal(counts['failed calls'], 0)
+})
+
 test('a simulated send does not fail when a cut-off node behind a random balancer lacks its final message', async () => {
   for (let seed = testSeed; seed < testSeed + 8; seed++) {
     const counts = await delivers({
