@@ -75,6 +75,29 @@ for (const name of Object.keys(programs))
       assert.match((await append(name)).err, /is in use by another reader/)
     })
 
+    it("after a run into a pipe, only the reader's own cursor or --allow-dropped-lines resumes", async (t) => {
+      const { argsOf, append, cursor, lines } = aFolder(t)
+      const pipe = async (...flags: string[]) => {
+        const { out, err } = await runProgram(t, 'sh', ['-c', '"$@" | cat', 'sh', ...argsOf(name), ...flags])
+        return { lines: out.split('\n').slice(0, -1), err }
+      }
+      const first = await pipe('--to', '3')
+      assert.deepEqual(numbersOf(first.lines), all.slice(0, 6))
+      for (const refused of hasPython ? Object.keys(programs) : [name]) {
+        const { code, err } = await append(refused)
+        assert.match(err, /cursor: .*the last run wrote to a pipe.*--allow-dropped-lines/)
+        assert.deepEqual([code === 0, lines()], [false, []])
+      }
+      // The reader has failed after the first message.
+      writeFileSync(cursor, JSON.stringify(JSON.parse(first.lines[0]).cursor))
+      assert.deepEqual(numbersOf((await pipe('--to', '4')).lines), all.slice(1, 8))
+      const allowed = await pipe('--to', '5', '--allow-dropped-lines')
+      assert.deepEqual(numbersOf(allowed.lines), [9, 10])
+      assert.doesNotMatch(allowed.lines.join() + readFileSync(cursor, 'utf8'), /isUnconfirmed/)
+      assert.equal((await append(name)).code, 0)
+      assert.deepEqual(numbersOf(lines()), [11, 12])
+    })
+
     const skip = process.geteuid?.() !== 0 && 'needs root'
     it('root refuses a cursor file where another user could plant a symlink', { skip }, async (t) => {
       const { folder, cursor, append } = aFolder(t)
@@ -113,6 +136,7 @@ it('a position is kept for a pipe only with --items or --allow-dropped-lines', a
     ['"$@" | cat', plain],
     ['"$@"', plain],
     ['"$@" | cat', plain.map((each) => each.replace(/^--cursor$/, '--checkpoint'))],
+    ['"$@" --items | cat', plain.map((each) => each.replace(/^--cursor$/, '--checkpoint'))],
   ] as const) {
     const { out, err } = await run(script, [...args])
     assert.match(err, /would skip the lines .*--items.*--allow-dropped-lines/)

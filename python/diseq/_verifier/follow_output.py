@@ -20,6 +20,13 @@ def ends_within_line(output: int) -> bool:
     return False
 
 
+def is_piped(output: int) -> bool:
+    """Whether another program reads the output. Some programs connect by a socket. So does systemd's journal, but that is a log."""
+    status = os.fstat(output)
+    is_journal = os.environ.get('JOURNAL_STREAM') == '%d:%d' % (status.st_dev, status.st_ino)
+    return (stat.S_ISFIFO(status.st_mode) or stat.S_ISSOCK(status.st_mode)) and not is_journal
+
+
 def write_whole(output: int, text: str) -> None:
     """Writes without a buffer, which a kill would cut within a line. Takes back a line that fits only in part."""
     data, written = text.encode(), 0

@@ -208,13 +208,14 @@ function checkOptions(options: Options, terminal: Terminal): void {
 }
 
 /** A pipe accepts lines before its reader has handled them, so the stored position would pass them. With `--items`, the
- *  reader gets each cursor, and can resume from its own. @throws UsageError */
+ *  reader gets each cursor, and can write its own to the cursor file (follow/position-file.ts). @throws UsageError */
 function requireNoDroppedLines(options: Options, terminal: Terminal): void {
   const { cursor, checkpoint, light, selected } = options
   const storesPosition = light && selected !== undefined && (cursor ?? checkpoint) !== undefined
-  if (!storesPosition || !terminal.isPiped || options.items || options.allowDroppedLines) return
+  const canConfirm = options.items && cursor !== undefined
+  if (!storesPosition || !terminal.isPiped || canConfirm || options.allowDroppedLines) return
   throw new UsageError(
-    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), pass --items and resume from the last cursor that the reader has handled, or pass --allow-dropped-lines`,
+    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), pass --items and --cursor and resume from the last cursor that the reader has handled, or pass --allow-dropped-lines`,
   )
 }
 
@@ -254,6 +255,7 @@ async function followAsConsumer(options: Options, roots: TrustRoots, reader: Rea
   await followLight({
     ...{ ...reader, genesis, checkpoint, cursor, selected, from, since, to, until },
     ...{ json: options.json === true, items: options.items === true },
+    allowsDroppedLines: options.allowDroppedLines === true,
     onLatest: (height) => noteEmptyRange(from, height, reader.terminal),
   })
 }

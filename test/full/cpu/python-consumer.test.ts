@@ -93,7 +93,7 @@ test('Python yields the same items and cursors, from the start and from every cu
   const items = await expected({ senders: sendersText })
   for (const { cursor } of items) {
     const path = file('cursor', cursor)
-    const rest = await follow(t, ['good'], ...senders, '--cursor', path)
+    const rest = await follow(t, ['good'], ...senders, '--cursor', path, '--allow-dropped-lines')
     assert.deepEqual(rest.items, await expected({ senders: sendersText, cursor }), rest.err)
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), items.at(-1).cursor)
   }

@@ -56,6 +56,7 @@ test("diseq-verify follows a selection from the library's cursor, and refuses an
     node,
     '--cursor',
     file('cursor'),
+    '--allow-dropped-lines',
     '--to',
     '34',
   ]

@@ -1,5 +1,8 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
+//
+// If the output is a pipe, only its reader knows which lines it has handled. The cursor is then saved with the field
+// `isUnconfirmed`, and the next run refuses it, unless the reader has replaced it with a cursor of its own.
 import { readFileSync, statSync } from 'node:fs'
 import { isReservedFile, requireRootsFile } from '../../../state/home/root-paths.ts'
 import { isThere, readTextFile } from '../../../state/home/text.ts'
@@ -31,6 +34,14 @@ const isSaved = (path: string) => isThere(path) && !isReservedFile(path)
 /** The time at which a stored cursor has yet to start, or 0. The consumer refuses a cursor that is invalid. */
 export function storedSince(cursor: string): number {
   return Number(fieldsOf<{ since: number }>(cursor.trim()).since ?? 0)
+}
+
+/** @throws UsageError if an earlier run saved the cursor while it wrote to a pipe. */
+export function requireConfirmed({ cursor = '' }: Start, path: string | undefined): void {
+  if (fieldsOf<{ isUnconfirmed: true }>(cursor.trim()).isUnconfirmed)
+    throw new UsageError(
+      `${path}: the last run wrote to a pipe, so this cursor may skip lines that its reader has not handled; replace it with the last cursor that the reader has handled (delete the file if there is none), or pass --allow-dropped-lines`,
+    )
 }
 
 function readCheckpoint(trust: Trust, path: string): Start {
