@@ -84,6 +84,8 @@ function useTodaysPython(folder: string): void {
     '$1\nfrom diseq._sending import mistakes as _mistakes',
   )
   rewrite(folder, tests, /, _submission$/gm, '; from diseq._sending import submission as _submission')
+  // `to_json` now returns text instead of a dict.
+  rewrite(folder, tests, /(?<=json\.dumps\(\[)to_json\(each\)/g, 'json.loads(to_json(each))')
   // Private modules may go. That must fail only the tests that use them.
   rewrite(folder, tests, /^from diseq\._.*$/gm, 'try: $&\nexcept ImportError: pass')
 }

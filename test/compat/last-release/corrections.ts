@@ -36,6 +36,7 @@ const earlierNodes: Correction = {
   failing: {
     // Its fake node words a missing route as release 0.5.0 did.
     [unit('client/client')]: ['what is no node is told from one'],
+    [pythonTests]: ['test_an_unknown_route_is_recognized_by_its_field_or_its_words'],
     [unit('client/rules')]: ["only a node's 404 for a resource"],
     [unit('client/connect/sending')]: ['a node of release 0.9.0 proves each message'],
   },
@@ -186,6 +187,8 @@ const reading: readonly Correction[] = [
     edits: [
       append(readingGuide, 'journal.cursor --count 1', ' >> journal.txt'),
       append(readingGuide, 'journal.cursor --to latest --json', ' >> journal.txt\ncat journal.txt'),
+      append('test/full/cpu/python-consumer.test.ts', "...senders, '--cursor', path", ", '--allow-dropped-lines'"),
+      append('test/full/cpu/selection-python.test.ts', "    file('cursor'),", " '--allow-dropped-lines',"),
     ],
   },
   {
