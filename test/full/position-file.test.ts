@@ -23,9 +23,9 @@ function aFolder(t: TestContext) {
   const folder = tempDir(t)
   const [genesis, cursor, output] = ['genesis', 'cursor', 'output'].map((name) => join(folder, name))
   writeFileSync(genesis, chain.genesisText)
-  const argsOf = (name: string) => [
+  const argsOf = (name: string, namespace = 'log') => [
     ...programs[name],
-    ...['--genesis', genesis, '--namespace', 'log', '--node', url, '--cursor', cursor],
+    ...['--genesis', genesis, '--namespace', namespace, '--node', url, '--cursor', cursor],
   ]
   const append = (name: string, before = '') =>
     runProgram(t, 'sh', ['-c', `${before} exec "$@" --to latest >> "$0"`, output, ...argsOf(name)])
@@ -81,6 +81,18 @@ for (const name of Object.keys(programs))
         const { out, err } = await runProgram(t, 'sh', ['-c', '"$@" | cat', 'sh', ...argsOf(name), ...flags])
         return { lines: out.split('\n').slice(0, -1), err }
       }
+      // Progress alone needs no confirmation.
+      const quiet = await runProgram(t, 'sh', [
+        '-c',
+        '"$@" | cat',
+        'sh',
+        ...argsOf(name, 'empty'),
+        '--to',
+        '3',
+      ])
+      assert.match(quiet.out, /"progress"/)
+      assert.doesNotMatch(readFileSync(cursor, 'utf8'), /isUnconfirmed/)
+      rmSync(cursor)
       const first = await pipe('--to', '3')
       assert.deepEqual(numbersOf(first.lines), all.slice(0, 6))
       for (const refused of hasPython ? Object.keys(programs) : [name]) {

@@ -32,7 +32,7 @@ def run_follow(arguments):
     tokens = 'lines of "URL TOKEN", reread after a rotation (DISEQ_TOKEN_FILE); or set DISEQ_TOKEN for one node'
     parser.add_argument('--token-file', default=os.environ.get('DISEQ_TOKEN_FILE') or None, metavar='FILE', help=tokens)
     parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
-    parser.add_argument('--allow-dropped-lines', action='store_true', help="resume from a cursor that was saved for a pipe, although its reader may not have handled the lines before it")
+    parser.add_argument('--allow-dropped-lines', action='store_true', help='save and resume from a position although the output is a pipe; if the program that reads it fails, the lines that it has not handled are lost')
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
@@ -57,10 +57,7 @@ def run_follow(arguments):
 
     def read_cursor(text):
         cursor = read_object(text)
-        why = (
-            'the last run wrote to a pipe, so this cursor may skip lines that its reader has not handled; replace it with the last cursor that the reader has handled'
-            ' (delete the file if there is none), or pass --allow-dropped-lines'
-        )
+        why = "the last run wrote to a pipe, and the program that read it may not have handled every line; write that program's last cursor to this file, delete the file to start over, or pass --allow-dropped-lines"
         demand(not cursor.pop('isUnconfirmed', False) or options.allow_dropped_lines, 'unconfirmed', why)
         return cursor
 
@@ -71,8 +68,7 @@ def run_follow(arguments):
     with ExitStack() as stack:
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))
         cursor = read_file(options.cursor, read_cursor) if file and os.path.lexists(options.cursor) else None
-        # A pipe accepts lines before its reader has handled them, so only that reader knows where to resume.
-        mark = {'isUnconfirmed': True} if is_piped(1) and not options.allow_dropped_lines else {}
+        needs_confirmation, mark = is_piped(1) and not options.allow_dropped_lines, {}
         start = '\n' if ends_within_line(1) else ''
         arguments = cursor, options.first, options.last, senders, checkpoint, report, options.since
         for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces'), until=options.until):
@@ -80,5 +76,8 @@ def run_follow(arguments):
             if start:
                 print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)
             start = ''
+            # Once a message has gone into a pipe, only the program that reads it knows where to resume.
+            if needs_confirmation and item['kind'] == 'message':
+                mark = {'isUnconfirmed': True}
             if file and item['kind'] == 'progress':
                 file.save(item['cursor'] | mark)

@@ -21,7 +21,7 @@ def ends_within_line(output: int) -> bool:
 
 
 def is_piped(output: int) -> bool:
-    """Whether another program reads the output. Some programs connect by a socket. So does systemd's journal, but that is a log."""
+    """Whether another program reads the output. Sockets count as pipes, except systemd's journal."""
     status = os.fstat(output)
     is_journal = os.environ.get('JOURNAL_STREAM') == '%d:%d' % (status.st_dev, status.st_ino)
     return (stat.S_ISFIFO(status.st_mode) or stat.S_ISSOCK(status.st_mode)) and not is_journal

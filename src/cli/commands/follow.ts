@@ -126,7 +126,7 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--allow-dropped-lines',
-      'keep a position although the output is a pipe, whose reader drops the lines that it has not handled if it fails',
+      'save and resume from a position although the output is a pipe; if the program that reads it fails, the lines that it has not handled are lost',
     )
     .option('--evidence <file>', 'file in which to save evidence of a fork', 'diseq-fork.json')
     .action((options: Options & NamespaceOptions) =>
@@ -215,7 +215,7 @@ function requireNoDroppedLines(options: Options, terminal: Terminal): void {
   const canConfirm = options.items && cursor !== undefined
   if (!storesPosition || !terminal.isPiped || canConfirm || options.allowDroppedLines) return
   throw new UsageError(
-    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), pass --items and --cursor and resume from the last cursor that the reader has handled, or pass --allow-dropped-lines`,
+    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), use --cursor with --items, which lets that reader keep its own cursor, or pass --allow-dropped-lines`,
   )
 }
 

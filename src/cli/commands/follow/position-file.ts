@@ -1,8 +1,8 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
 //
-// If the output is a pipe, only its reader knows which lines it has handled. The cursor is then saved with the field
-// `isUnconfirmed`, and the next run refuses it, unless the reader has replaced it with a cursor of its own.
+// A pipe is the exception, because only the program that reads it knows which lines it has handled. Once a message has gone
+// into a pipe, the cursor is saved with the field `isUnconfirmed`, and the next run refuses to resume from it.
 import { readFileSync, statSync } from 'node:fs'
 import { isReservedFile, requireRootsFile } from '../../../state/home/root-paths.ts'
 import { isThere, readTextFile } from '../../../state/home/text.ts'
@@ -40,7 +40,7 @@ export function storedSince(cursor: string): number {
 export function requireConfirmed({ cursor = '' }: Start, path: string | undefined): void {
   if (fieldsOf<{ isUnconfirmed: true }>(cursor.trim()).isUnconfirmed)
     throw new UsageError(
-      `${path}: the last run wrote to a pipe, so this cursor may skip lines that its reader has not handled; replace it with the last cursor that the reader has handled (delete the file if there is none), or pass --allow-dropped-lines`,
+      `${path}: the last run wrote to a pipe, and the program that read it may not have handled every line; write that program's last cursor to this file, delete the file to start over, or pass --allow-dropped-lines`,
     )
 }
 
