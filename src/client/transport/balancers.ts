@@ -7,7 +7,14 @@ const streakMax = 32
 const streakMin = 4
 /** How often a request is repeated. Other clients take turns too, so the next node is as good as random. A 404 is the
  *  usual response to a poll, and a later poll makes up for it. */
-const repeatsMax = { pruned: 16, behind: 16, foreign: 16, absent: 2, 'other-node': 16 } as const
+const repeatsMax = {
+  pruned: 16,
+  behind: 16,
+  foreign: 16,
+  absent: 2,
+  handshake: 16,
+  'other-node': 16,
+} as const
 
 /** Why a request is worth repeating at the same address, where another node may be able to serve it. */
 export type RepeatReason = keyof typeof repeatsMax
@@ -42,8 +49,11 @@ export class Balancers {
   /** Whether to send a request to the same address again, after it has been repeated so often. */
   isWorthRepeating(address: string, outcome: RepeatReason, repeats: number): boolean {
     const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}
+    // For these outcomes, it also pays to ask an address that has responded too rarely to rule out a load balancer.
     const isWorthFindingOut =
-      outcome === 'pruned' || outcome === 'behind' || (outcome === 'foreign' && nodeId !== undefined)
+      outcome === 'pruned' ||
+      outcome === 'behind' ||
+      ((outcome === 'foreign' || outcome === 'handshake') && nodeId !== undefined)
     return (
       repeats < repeatsMax[outcome] && (this.isBalanced(address) || (isWorthFindingOut && streak < streakMin))
     )

@@ -67,8 +67,7 @@ export class SenderAnchor {
     const anchor = this.#block
     const read = () => requestJson(context, { path: '/v1/status' })
     const isUsable = (reply: Reply) => tipOf(reply).height >= anchor.height && isWanted(reply)
-    // With `behind`, the request is also repeated at an address that is too new to be known as a load balancer.
-    const reply = await endpoints.balancers.askUntil(node, read, isUsable, 'behind')
+    const reply = await endpoints.balancers.askUntil(node, read, isUsable, 'handshake')
     const [tip, own] = [tipOf(reply), { ...context, nodeId: reply.nodeId }]
     if (tip.height < anchor.height) {
       const sentence = `${node} lacks final block ${anchor.height}: it is behind, or the chain was rolled back`
