@@ -1,5 +1,5 @@
-// Prints the comparisons of docs/performance.md: `node bench/table.ts DIR [SETUP…]`, after `npm run build` and with `cometbft`,
-// `nats-server` and `etcd` on the PATH. It measures the setups (table/setups.ts) whose results are not in DIR yet.
+// Prints the comparisons of docs/performance.md: `node bench/table.ts DIR [SETUP…]`, after `npm run build` and with `cometbft`
+// and `nats-server` on the PATH. It measures the setups (table/setups.ts) whose results are not in DIR yet.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

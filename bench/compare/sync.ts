@@ -6,7 +6,8 @@ import { usageOf } from '../../src/cli/load/processes.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { Syncing } from './contender.ts'
 
-const pollMs = 10
+/** Answering a poll every 10 ms would take a seventh of a syncing node's main thread. */
+const pollMs = 50
 /** The chain counts as complete after this time without a new block. */
 const quietMs = 1_000
 const quietTimeoutMs = 30_000

@@ -12,13 +12,11 @@ export interface Setup {
 /** A block takes seconds at full load, so a short stage would count only a few. */
 const full = '--rate max --warm-up 12 --duration 20'
 const light = '--peers cometbft --rate 20 --duration 12'
-const distant = `${light} --delay 100 --bandwidth 100`
-const withLaunch = '--peers cometbft,launch'
 
 export const setups: Readonly<Record<string, Setup>> = {
-  max: { title: 'arrays', options: `${full} ${withLaunch},nats,etcd --sync 300`, loads: ['full load'] },
+  max: { title: 'arrays', options: `${full} --peers cometbft,nats --sync 300`, loads: ['full load'] },
   sole: {
-    title: 'one validator, two cores',
+    title: 'one validator, arrays',
     options: `${full} --peers cometbft --validators 1`,
     loads: ['full load'],
   },
@@ -29,20 +27,21 @@ export const setups: Readonly<Record<string, Setup>> = {
   },
   shared: {
     title: 'single messages',
-    options:
-      '--form single --rate 20,100,300,1000 --lead-in 30 --warm-up 1 --duration 8 --peers cometbft --sync 300',
+    options: '--form single --rate 20,100,300,1000 --lead-in 30 --warm-up 1 --duration 8 --peers cometbft',
     loads: ['20/s', '100/s', '300/s', '1,000/s'],
   },
-  regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
-  'regions-busy': {
-    title: 'regions',
-    options: `${distant} --warm-up 12 --background 1`,
-    loads: ['20/s and 1 MB/s'],
+  // The chain must take well over five seconds to sync, or the figure shows only how a new process warms up.
+  'small-blocks': {
+    title: 'single messages',
+    options: '--form single --rate 500 --warm-up 1 --duration 150 --peers cometbft --sync 300',
+    loads: [undefined],
   },
-  sentries: { title: 'regions, sentries', options: `${distant} --warm-up 25 --sentries`, loads: ['20/s'] },
+  regions: {
+    title: 'regions',
+    options: `${light} --delay 100 --bandwidth 100 --warm-up 12`,
+    loads: ['20/s'],
+  },
   dead: { title: 'one validator killed', options: `${light} --warm-up 10 --dead-validator`, loads: ['20/s'] },
-  slow: { title: 'one slow disk', options: `${light} --warm-up 10 --slow-validator 500`, loads: ['20/s'] },
-  ten: { title: 'ten validators', options: `${full} --peers cometbft --validators 10`, loads: ['full load'] },
   'core-each': {
     title: 'a core each',
     options:
