@@ -118,11 +118,11 @@ async function makeHomes(
   )
   // With peer exchange, validators would learn each other's own ports, and bypass a delay.
   const peers = `--hosts ${hosts.join(' ')} --pex off --allowlist ${peerId}@self`
-  const interval = intervalMs === undefined ? '' : ` --block-interval-ms ${intervalMs}`
+  const flags = launchFlags.init.replace(/(?<=--block-interval-ms )\d+/, (own) => String(intervalMs ?? own))
   const init = (name: string, index: number): Home => {
     const port = basePort + 2 * index
     const addresses = `--p2p /ip4/${host}/tcp/${port} --http ${host}:${port + 1}`
-    diseq(`init --home ${name} --genesis ${genesis} ${launchFlags.init}${interval} ${peers} ${addresses}`)
+    diseq(`init --home ${name} --genesis ${genesis} ${flags} ${peers} ${addresses}`)
     const token = diseq(
       `accounts add ${name} --home ${name} --all-namespaces --bytes-per-day 1000GB --of self`,
     )
