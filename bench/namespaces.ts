@@ -1,5 +1,5 @@
 // Measures the namespace index on a synthetic chain in LevelDB: building it, and reading a quiet namespace over HTTP among
-// a busy one and a flood of names. docs/performance.md has the figures. Run: `node bench/namespaces.ts [BLOCKS]`.
+// a busy one and a flood of names. Run: `node bench/namespaces.ts [BLOCKS]`.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

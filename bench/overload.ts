@@ -1,5 +1,5 @@
 // Overloads a validator in a container's memory with valid requests, and exits with 1 if it misses a goal of
-// docs/performance.md. Run after `npm run build`, as root on Linux with cgroup v1; elsewhere only the heap is limited:
+// verdicts.ts. Run after `npm run build`, as root on Linux with cgroup v1; elsewhere only the heap is limited:
 // `node bench/overload.ts [--limit MIB] [--duration SECONDS] [--only healthy|halted] [--profile DIR] [LOAD+LOAD…]…`.
 // The loads are `tiny`, `large` and `readers` (overload/clients.ts). Exits with 4 if a goal has no verdict.
 import { parseArgs } from 'node:util'

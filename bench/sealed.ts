@@ -1,5 +1,5 @@
 // Measures a batch auction every second on four validator processes: the time from each round's deadline until `followRounds`
-// yields its opened orders. docs/performance.md has the figures. Run `npm run build`, then
+// yields its opened orders. Run `npm run build`, then
 // `node bench/sealed.ts [ROUNDS [ORDERS_PER_ROUND...]]`.
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'

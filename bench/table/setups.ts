@@ -30,7 +30,7 @@ export const setups: Readonly<Record<string, Setup>> = {
     options: '--form single --rate 20,100,300,1000 --lead-in 30 --warm-up 1 --duration 8 --peers cometbft',
     loads: ['20/s', '100/s', '300/s', '1,000/s'],
   },
-  // The chain must take well over five seconds to sync, or the figure shows only how a new process warms up.
+  // The chain must take well over five seconds to sync, because a new process spends those warming up.
   'small-blocks': {
     title: 'single messages',
     options: '--form single --rate 500 --warm-up 1 --duration 150 --peers cometbft --sync 300',

@@ -47,7 +47,8 @@ export interface TrieThreadOptions extends TrieSettings {
 }
 
 /** The thread needs a core that is otherwise idle. Without one the threads merely alternate, and every block waits for
- *  one to wake the other. docs/performance.md has the measurements. */
+ *  one to wake the other. On two cores, the thread gives a sole validator about a fifth more throughput, but costs each of
+ *  four validators 3% more CPU time per block. */
 const coresMin = { alone: 2, shared: 4 } as const
 
 /** Resolves the `trieThread` option for a machine with the given number of cores.
