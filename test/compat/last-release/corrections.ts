@@ -187,7 +187,11 @@ const reading: readonly Correction[] = [
     edits: [
       append(readingGuide, 'journal.cursor --count 1', ' >> journal.txt'),
       append(readingGuide, 'journal.cursor --to latest --json', ' >> journal.txt\ncat journal.txt'),
-      append('test/full/cpu/python-consumer.test.ts', "...senders, '--cursor', path", ", '--allow-dropped-lines'"),
+      append(
+        'test/full/cpu/python-consumer.test.ts',
+        "...senders, '--cursor', path",
+        ", '--allow-dropped-lines'",
+      ),
       append('test/full/cpu/selection-python.test.ts', "    file('cursor'),", " '--allow-dropped-lines',"),
     ],
   },
