@@ -12,7 +12,7 @@ const repeatsMax = {
   behind: 16,
   foreign: 16,
   absent: 2,
-  handshake: 16,
+  avoided: 16,
   'other-node': 16,
 } as const
 
@@ -53,7 +53,7 @@ export class Balancers {
     const isWorthFindingOut =
       outcome === 'pruned' ||
       outcome === 'behind' ||
-      ((outcome === 'foreign' || outcome === 'handshake') && nodeId !== undefined)
+      ((outcome === 'foreign' || outcome === 'avoided') && nodeId !== undefined)
     return (
       repeats < repeatsMax[outcome] && (this.isBalanced(address) || (isWorthFindingOut && streak < streakMin))
     )

@@ -59,15 +59,16 @@ export class SenderAnchor {
   }
 
   /** Reads a node's status, checks that the node has the anchor, and moves the anchor to the node's latest block.
-   *  @param isWanted at a load balancer, the request is repeated until a status passes this test, up to a limit.
+   *  @param avoided the ids of nodes to skip. At a load balancer, the request is repeated to reach another, up to a limit.
    *  @throws ClientError `busy` if the node is behind the anchor, and `other-chain` if it has another block at that
    *  height. */
-  async update(context: OneNode, isWanted: (status: Reply) => boolean = () => true): Promise<Reply> {
+  async update(context: OneNode, avoided: ReadonlySet<string | undefined> = new Set()): Promise<Reply> {
     const { node, endpoints } = context
     const anchor = this.#block
     const read = () => requestJson(context, { path: '/v1/status' })
-    const isUsable = (reply: Reply) => tipOf(reply).height >= anchor.height && isWanted(reply)
-    const reply = await endpoints.balancers.askUntil(node, read, isUsable, 'handshake')
+    const isUsable = (reply: Reply) => tipOf(reply).height >= anchor.height && !avoided.has(reply.nodeId)
+    const reason = avoided.size > 0 ? 'avoided' : 'other-node'
+    const reply = await endpoints.balancers.askUntil(node, read, isUsable, reason)
     const [tip, own] = [tipOf(reply), { ...context, nodeId: reply.nodeId }]
     if (tip.height < anchor.height) {
       const sentence = `${node} lacks final block ${anchor.height}: it is behind, or the chain was rolled back`

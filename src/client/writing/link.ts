@@ -55,8 +55,7 @@ export async function shakeHands(
 ): Promise<Handshake> {
   const { node } = context
   const own = { ...context, busyTimeoutMs: 0 }
-  const update = (timeoutMs: number) =>
-    anchor.update({ ...own, timeoutMs }, ({ nodeId }) => !avoided.has(nodeId))
+  const update = (timeoutMs: number) => anchor.update({ ...own, timeoutMs }, avoided)
   // A reused connection may have died while idle, so the first attempt has a short timeout, after which a new
   // connection is used. Callers' timeouts would not help, because they cancel no request.
   const isOnTrial = context.endpoints.of(node).isConnected && context.timeoutMs > trialMs
