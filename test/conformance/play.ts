@@ -103,10 +103,11 @@ function withTimes(fields: Fields): Fields {
   return height === undefined ? fields : { ...fields, since: timeOfBlock(Number(height)) }
 }
 
-/** Fails with the last value observed. The limit is below that of a request, which would otherwise end by itself. */
+/** Fails with the last value observed. The limit is below that of a request, which would otherwise end by itself. It
+ *  is above three rounds of a client's background retries, which come every five seconds. */
 async function eventually(observe: () => unknown, wanted: unknown): Promise<void> {
   const isReached = () => isDeepStrictEqual(observe(), wanted)
-  await waitFor('a state', isReached, { timeoutMs: 15_000 }).catch(() => assert.deepEqual(observe(), wanted))
+  await waitFor('a state', isReached, { timeoutMs: 20_000 }).catch(() => assert.deepEqual(observe(), wanted))
 }
 
 class Stage {
