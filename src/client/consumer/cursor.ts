@@ -99,8 +99,12 @@ export function startOf(trust: Trust, subject: Subject, from: number): Position 
 
 /** Reads a stored cursor, as text or parsed. @throws RangeError unless it is one of this chain and subject. */
 export function positionOf(given: Trust, subject: Subject, stored: unknown): Position {
-  const cursor = parsed(stored) as Cursor
+  const cursor = parsed(stored) as Cursor & { readonly isUnconfirmed?: true }
   const { type, from, number, next, checkpoint, since = 0, pin } = cursor
+  if (cursor.isUnconfirmed)
+    throw refused(
+      "a command saved it while writing to a pipe, so it may be past messages that nobody has handled; use the last cursor that the pipe's reader has handled",
+    )
   const verdict = trustCheckpoint({ trust: given, checkpoint: checkpoint ?? {} })
   if (!verdict.ok && verdict.reason === 'other-chain') throw refused('it belongs to another chain')
   const isWhole =

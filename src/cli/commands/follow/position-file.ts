@@ -18,15 +18,18 @@ export interface Start {
   readonly cursor?: string
 }
 
+interface StartOptions {
+  readonly checkpoint?: string | undefined
+  readonly cursor?: string | undefined
+  readonly allowsDroppedLines: boolean
+}
+
 /** Reads the files that exist. Only a checkpoint that is given with a cursor must. @throws UsageError */
-export function loadStart(
-  trust: Trust,
-  { checkpoint, cursor }: { readonly checkpoint?: string | undefined; readonly cursor?: string | undefined },
-): Start {
+export function loadStart(trust: Trust, { checkpoint, cursor, allowsDroppedLines }: StartOptions): Start {
   if (cursor === undefined)
     return checkpoint !== undefined && isSaved(checkpoint) ? readCheckpoint(trust, checkpoint) : { trust }
   const start = checkpoint === undefined ? { trust } : readCheckpoint(trust, checkpoint)
-  return isSaved(cursor) ? { ...start, cursor: readTextFile(cursor) } : start
+  return isSaved(cursor) ? { ...start, cursor: readCursor(cursor, allowsDroppedLines) } : start
 }
 
 const isSaved = (path: string) => isThere(path) && !isReservedFile(path)
@@ -36,12 +39,15 @@ export function storedSince(cursor: string): number {
   return Number(fieldsOf<{ since: number }>(cursor.trim()).since ?? 0)
 }
 
-/** @throws UsageError if an earlier run saved the cursor while it wrote to a pipe. */
-export function requireConfirmed({ cursor = '' }: Start, path: string | undefined): void {
-  if (fieldsOf<{ isUnconfirmed: true }>(cursor.trim()).isUnconfirmed)
-    throw new UsageError(
-      `${path}: the last run wrote to a pipe, and the program that read it may not have handled every line; write that program's last cursor to this file, delete the file to start over, or pass --allow-dropped-lines`,
-    )
+/** @throws UsageError if an earlier run saved the cursor while it wrote to a pipe, unless the user accepts that. */
+function readCursor(path: string, allowsDroppedLines: boolean): string {
+  const text = readTextFile(path)
+  const { isUnconfirmed, ...cursor } = fieldsOf<{ isUnconfirmed: true }>(text.trim())
+  if (!isUnconfirmed) return text
+  if (allowsDroppedLines) return JSON.stringify(cursor)
+  throw new UsageError(
+    `${path}: the last run wrote to a pipe, and the program that read it may not have handled every line; write that program's last cursor to this file, delete the file to start over, or pass --allow-dropped-lines`,
+  )
 }
 
 function readCheckpoint(trust: Trust, path: string): Start {

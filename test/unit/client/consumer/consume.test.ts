@@ -88,6 +88,7 @@ test('a consumer refuses a cursor of another namespace or chain, a damaged one, 
   const elsewhere = { ...cursor, checkpoint: { ...cursor.checkpoint, genesis: '00'.repeat(32) } }
   for (const [options, message] of [
     [{ cursor, namespace: 'other' }, /cursor: it belongs to the namespace "log"/],
+    [{ cursor: { ...cursor, isUnconfirmed: true } }, /cursor: a command saved it while writing to a pipe/],
     [{ cursor: elsewhere }, /cursor: it belongs to another chain/],
     ...['', '{', 7, { ...cursor, number: '2' }, { ...cursor, next: null }].map((bad) => [
       { cursor: bad },
