@@ -154,6 +154,10 @@ it('a position is kept for a pipe only with --items or --allow-dropped-lines', a
     assert.match(err, /would skip the lines .*--items.*--allow-dropped-lines/)
     assert.deepEqual([out, existsSync(cursor)], ['', false])
   }
+  const headers = plain.filter((each) => each !== '--namespace' && each !== 'log')
+  const refused = await run('"$@" | cat', headers.with(headers.indexOf('--cursor'), '--checkpoint'))
+  assert.match(refused.err, /--checkpoint would skip the lines .*\(>> FILE\) or pass --allow-dropped-lines/)
+  assert.deepEqual([refused.out, existsSync(cursor)], ['', false])
   for (const flags of ['--items', '--json --allow-dropped-lines']) {
     const { out } = await run(`"$@" ${flags} | cat`, plain)
     assert.deepEqual([numbersOf(out.trim().split('\n')), existsSync(cursor)], [all, true])

@@ -211,11 +211,12 @@ function checkOptions(options: Options, terminal: Terminal): void {
  *  reader gets each cursor, and can write its own to the cursor file (follow/position-file.ts). @throws UsageError */
 function requireNoDroppedLines(options: Options, terminal: Terminal): void {
   const { cursor, checkpoint, light, selected } = options
-  const storesPosition = light && selected !== undefined && (cursor ?? checkpoint) !== undefined
+  const storesPosition = light && (cursor ?? checkpoint) !== undefined
   const canConfirm = options.items && cursor !== undefined
   if (!storesPosition || !terminal.isPiped || canConfirm || options.allowDroppedLines) return
+  const ownCursor = selected ? ', use --cursor with --items, which lets that reader keep its own cursor,' : ''
   throw new UsageError(
-    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE), use --cursor with --items, which lets that reader keep its own cursor, or pass --allow-dropped-lines`,
+    `${cursor === undefined ? '--checkpoint' : '--cursor'} would skip the lines that the reader of this pipe has not handled if it fails; append the output to a file (>> FILE)${ownCursor} or pass --allow-dropped-lines`,
   )
 }
 

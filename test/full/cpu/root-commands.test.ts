@@ -409,7 +409,10 @@ test('root keeps a position in a sticky directory, unless another user has taken
   }
   for (const stored of [undefined, '{"at":1}']) {
     const position = await PositionFile.open(at('cursor'), {} as never)
-    assert.equal(loadStart({} as never, { cursor: at('cursor') }).cursor?.trim(), stored)
+    assert.equal(
+      loadStart({} as never, { cursor: at('cursor'), allowsDroppedLines: false }).cursor?.trim(),
+      stored,
+    )
     await position.advance({ at: 1 })
     await position.close()
   }
@@ -677,7 +680,7 @@ test("root refuses its own home or backup in another user's directory", { skip }
     ['backup', copy, '--home', home],
     ['debug', 'dump', '--output', join(other, 'dump'), '--home', home],
     ['follow', '--light', '--items', '--namespace', 'log', '--cursor', join(other, 'cursor'), ...client],
-    ['follow', '--light', '--checkpoint', join(ofRoot, 'checkpoint'), ...client],
+    ['follow', '--light', '--checkpoint', join(ofRoot, 'checkpoint'), '--allow-dropped-lines', ...client],
     ['import', join(other, 'rows.txt'), ...client],
   ]
   lchownSync(other, uid + 1, uid + 1)
