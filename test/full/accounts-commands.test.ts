@@ -50,7 +50,7 @@ const whileRunning: readonly Row[] = [
   [`send ACME --namespace acme/signed --sign @sender.key ${trust} --wait signed`, /^\w{64} \d+ 0/],
   [`send ACME --namespace acme/bids --opens-at $soon ${trust} --wait 120`, /^\w{64} \d+ 0/],
   [`open ACME --namespace acme/bids --opens-at $soon ${trust} --from 1`, /120/],
-  [`import @senders ACME --namespace acme/rows ${trust}`, /1 row/],
+  [`import @senders --format lines ACME --namespace acme/rows ${trust}`, /1 row/],
   ['message ACME $id', /hello/],
   ['account ACME', /acme\/\*/],
   ['usage ACME', /acme\/a/],
