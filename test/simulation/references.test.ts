@@ -88,7 +88,8 @@ test('a validator gains little by sending its commitments just before a voter wo
     submissions: traffic(120, 3, [1, 2, 3]).map((each) => ({ ...each, atMs: 1_000 + each.atMs })),
     distance: { kind: 'uniform', minMs: 0.4, maxMs: 0.4 },
     hardware: { syncMs: 0.5 },
-    settings: { viewTimeoutMinMs: 200 },
+    // At the default pace, the rest between blocks would hide the delay.
+    settings: { viewTimeoutMinMs: 200, blockIntervalMs: 0 },
     byzantine: [{ node: 0, lies: ['straggler'] }],
   }
   const [full, named] = [await measure(never, script), await measure(0, script)]
